@@ -99,6 +99,9 @@ func (s *settings) bufferFullError(t *bufferpool.TimeoutError) error {
 			"raise Config.BufferBytes", t.Total, t.Wanted), []error{ErrBufferFull}}
 	case t.ReservedForOthers():
 		who, remedy := describeMemoryUse(t.Account)
+		if t.Trouble != nil {
+			remedy = fmt.Sprintf("this record's topic is waiting (%v); fix that", t.Trouble)
+		}
 		err = &detailedError{fmt.Sprintf("%s %d of the %d bytes of buffer.memory, and the rest is reserved for other records: %s, slow down or raise Config.BufferBytes",
 			who, t.AccountUsed, t.Total, remedy), []error{ErrBufferFull}}
 	}

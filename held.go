@@ -46,6 +46,7 @@ type heldRecords struct {
 // heldQueue has the held records of a topic, oldest first. heldRecords.mu guards it. It is never empty.
 type heldQueue struct {
 	records []*heldRecord
+	memory  *bufferpool.Topic
 	credit  int              // bytes that are charged to the buffer, and that no record uses yet
 	charge  *bufferpool.Slab // for the queue itself, until the metadata is known; its goroutine owns the field
 }
@@ -198,8 +199,9 @@ func (h *heldRecords) chargeAndPush(ctx context.Context, r *heldRecord, size int
 	queueBytes := int(min(heldQueueBytes, total/8) &^ 1023)
 	size = int(min(int64(size), total-int64(queueBytes)))
 	var queueCharge *bufferpool.Slab
+	var memory *bufferpool.Topic // of the last charge
 	for {
-		pushed, moved, err := h.push(r, size, &queueCharge)
+		pushed, moved, err := h.push(r, size, &queueCharge, memory)
 		pool.Put(queueCharge)
 		if pushed {
 			return nil
@@ -211,12 +213,15 @@ func (h *heldRecords) chargeAndPush(ctx context.Context, r *heldRecord, size int
 		if err != nil {
 			return err
 		}
-		extra := queueBytes
-		if h.queue(r.Topic) != nil {
-			extra = 0
+		extra := 0
+		if q := h.queue(r.Topic); q != nil {
+			memory = q.memory
+		} else {
+			extra = queueBytes
+			memory = new(bufferpool.Topic)
 		}
-		if r.charge, err = h.charge(ctx, size+extra, &r.opts); err != nil {
-			return err
+		if r.charge, err = h.charge(ctx, memory, size+extra, &r.opts); err != nil {
+			return bufferpool.WithTrouble(err, func() error { return h.producer.pipeline.Metadata.DelayReason(r.Topic) })
 		}
 		queueCharge = r.charge.SplitCharge(extra)
 	}
@@ -252,10 +257,10 @@ func cloneRecord(r *Record) Record {
 }
 
 // charge takes size bytes, in whole KiB, from the buffer. It subtracts the time that it has waited from opts.Wait.
-func (h *heldRecords) charge(ctx context.Context, size int, opts *accumulator.AppendOptions) (*bufferpool.Slab, error) {
+func (h *heldRecords) charge(ctx context.Context, memory *bufferpool.Topic, size int, opts *accumulator.AppendOptions) (*bufferpool.Slab, error) {
 	pool := h.producer.pipeline.Accumulator.Pool()
 	account := pool.Account(bufferpool.Held)
-	if charge := pool.TryGet(account, size, bufferpool.ChargeOnly); charge != nil {
+	if charge := pool.TryGet(account, memory, size, bufferpool.ChargeOnly); charge != nil {
 		return charge, nil
 	}
 	if !h.mayWait(opts) {
@@ -263,12 +268,12 @@ func (h *heldRecords) charge(ctx context.Context, size int, opts *accumulator.Ap
 	}
 	began := time.Now()
 	defer func() { opts.Wait -= time.Since(began) }()
-	return pool.Get(ctx, account, size, bufferpool.ChargeOnly, opts.Wait)
+	return pool.Get(ctx, account, memory, size, bufferpool.ChargeOnly, opts.Wait)
 }
 
 // push appends a record of size bytes to its queue, and reports false if it needs a charge first. If moved is not nil, the record must
-// return its charge and wait for that channel. A new queue takes queueCharge.
-func (h *heldRecords) push(r *heldRecord, size int, queueCharge **bufferpool.Slab) (pushed bool, moved <-chan struct{}, err error) {
+// return its charge and wait for that channel. A new queue takes queueCharge and memory.
+func (h *heldRecords) push(r *heldRecord, size int, queueCharge **bufferpool.Slab, memory *bufferpool.Topic) (pushed bool, moved <-chan struct{}, err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	q := h.queue(r.Topic)
@@ -279,13 +284,13 @@ func (h *heldRecords) push(r *heldRecord, size int, queueCharge **bufferpool.Sla
 		return false, nil, errQueueEnded
 	case r.charge == nil && (q == nil || q.credit < size):
 		return false, nil, nil
-	case r.charge != nil && h.crowdsOutMovingLocked():
+	case r.charge != nil && h.crowdsOutMovingLocked(r.charge.Account()):
 		if h.mu.moved == nil {
 			h.mu.moved = make(chan struct{})
 		}
 		return false, h.mu.moved, nil
 	case q == nil:
-		q, *queueCharge = &heldQueue{charge: *queueCharge}, nil
+		q, *queueCharge = &heldQueue{charge: *queueCharge, memory: memory}, nil
 		h.queues.Store(r.Topic, q)
 		h.count.Add(1)
 		h.draining.Go(func() { h.drain(q) })
@@ -300,10 +305,10 @@ func (h *heldRecords) push(r *heldRecord, size int, queueCharge **bufferpool.Sla
 	return true, nil, nil
 }
 
-// crowdsOutMovingLocked reports whether held records have memory that moving ones may need: together they exceed the buffer's shared half.
-func (h *heldRecords) crowdsOutMovingLocked() bool {
+// crowdsOutMovingLocked reports whether an account has memory that moving records may need: together they exceed half of the buffer.
+func (h *heldRecords) crowdsOutMovingLocked(account *bufferpool.Account) bool {
 	pool := h.producer.pipeline.Accumulator.Pool()
-	return h.mu.moving > 0 && pool.AccountStats(pool.Account(bufferpool.Held)).Used+int64(h.mu.moving) > h.producer.settings.BufferBytes/2
+	return h.mu.moving > 0 && pool.AccountStats(account).Used+int64(h.mu.moving) > h.producer.settings.BufferBytes/2
 }
 
 // flush is the sender's Flush, but includes the records that are held now.

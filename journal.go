@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
@@ -32,6 +33,7 @@ type journalProducer struct {
 	source    forwarder.Source
 	disk      *journalsource.Source // the source if callers can append to it, else nil
 	forwarder forwarder.Forwarder
+	counted   atomic.Pointer[countedPipeline]
 	cancel    context.CancelCauseFunc // gives up the records without an outcome
 }
 
@@ -76,7 +78,12 @@ var errLeftInJournal = &detailedError{"sending was interrupted; the records stay
 
 // OpenPipeline implements forwarder.Owner.
 func (j *journalProducer) OpenPipeline(ctx context.Context, checkpointer *checkpoint.Checkpointer, bufferBytesMin int64) *pipeline.Pipeline {
-	return j.producer.openPipeline(ctx, checkpointer, max(j.producer.settings.BufferBytes, bufferBytesMin))
+	next := &countedPipeline{pipeline: j.producer.openPipeline(ctx, checkpointer, max(j.producer.settings.BufferBytes, bufferBytesMin))}
+	if closed := j.counted.Load(); closed != nil {
+		next.earlier = closed.stats()
+	}
+	j.counted.Store(next)
+	return next.pipeline
 }
 
 // CountRejection implements forwarder.Owner.
@@ -272,6 +279,7 @@ func (j *journalProducer) stats() JournalStats {
 	}
 	// The sum could count a record twice. 0 must mean that nothing is left to do.
 	s.JournalRecords = max(s.JournalRecords, j.forwarder.Checkpointer().UnstoredRejections())
+	s.JournalRecords = min(s.JournalRecords, j.source.Count(0))
 	for _, segment := range j.disk.Log().Segments() {
 		s.JournalBytes += segment.Bytes
 	}

@@ -177,8 +177,8 @@ type MetadataStats struct {
 	MetadataWaitTime               time.Duration
 }
 
-// JournalStats are the statistics of the journal (Config.Journal), or 0 without a journal. With a journal, the other
-// counters, except Refused and Panics, start from 0 whenever its records have to be sent again.
+// JournalStats are the statistics of the journal (Config.Journal), or 0 without a journal. With a journal, RecordStats counts
+// attempts: a record that is read from the journal again is accepted again, after it has counted as NotWritten or Unknown.
 type JournalStats struct {
 	// JournalRecords is the number of records that are neither in Kafka nor in the subfolder refused yet, JournalBytes the
 	// disk space that the journal uses.
@@ -206,19 +206,29 @@ type JournalWait struct {
 
 // Stats returns the current statistics.
 func (p *Producer) Stats() Stats {
+	if p.journal == nil {
+		s := pipelineStats(p.pipeline)
+		s.fillFromProducer(p)
+		return s
+	}
+
+	s := p.journal.counted.Load().stats()
+	s.fillFromProducer(p)
+	s.JournalStats = p.journal.stats()
+	if s.JournalRecords > 0 {
+		s.JournalWaits = journalWaits(p.journal.forwarder.TopicErrors())
+	}
+	return s
+}
+
+// pipelineStats returns the statistics that a pipeline has.
+func pipelineStats(pipe *pipeline.Pipeline) Stats {
 	var s Stats
-	pipe := p.currentPipeline()
 	s.Accepted = pipe.AcceptedRecords()
 	s.fillFromSender(pipe.Sender.Stats())
 	s.Pending = max(s.Accepted-s.Acked-s.NotWritten-s.Unknown-s.Aborted, 0)
 	s.fillFromPool(pipe.PoolStats())
-	s.fillFromProducer(p, pipe)
-	if p.journal != nil {
-		s.JournalStats = p.journal.stats()
-	}
-	if s.JournalRecords > 0 {
-		s.JournalWaits = journalWaits(p.journal.forwarder.TopicErrors())
-	}
+	s.fillFromCluster(pipe)
 	return s
 }
 
@@ -298,12 +308,15 @@ func (s *Stats) fillFromPool(pool bufferpool.Stats) {
 	s.BlockedTime = pool.WaitTime
 }
 
-func (s *Stats) fillFromProducer(p *Producer, pipe *pipeline.Pipeline) {
-	callbacks := pipe.Callbacks.Stats()
+func (s *Stats) fillFromProducer(p *Producer) {
+	callbacks := p.callbacks.Stats()
 	s.CallbacksPending, s.CallbacksHeld = int64(callbacks.PendingRecords), int64(callbacks.SlowJobs)
 	s.LogLinesDropped = p.logQueue.Dropped()
 	s.Refused, s.RefusalTrouble = p.failures.rejected.Load(), p.lastRejectionReason()
 	s.Panics = p.failures.panics.Load() + int64(callbacks.Panics)
+}
+
+func (s *Stats) fillFromCluster(pipe *pipeline.Pipeline) {
 	s.BytesOut, s.BytesIn = pipe.Network.BytesOut.Load(), pipe.Network.BytesIn.Load()
 	s.ConnectionsOpened, s.ConnectionsClosed = pipe.Network.Opened.Load(), pipe.Network.Closed.Load()
 	s.ConnectionsLost = pipe.Network.Lost.Load()

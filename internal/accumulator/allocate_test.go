@@ -15,7 +15,7 @@ func TestAllocate_ReportsEarlierWaitsOnceTheTimeIsUp(t *testing.T) {
 		s := newStop(t, 64<<10, 1, &PartitionConfig{BatchBytes: 1000, BatchBytesMax: 3000})
 		p, need := s.partition(0), missingMemory{1 << 10, bufferpool.Class1K}
 		for {
-			chain := s.pool.TryGet(p.BufferAccount(), need.bytes, need.hint)
+			chain := s.pool.TryGet(p.BufferAccount(), nil, need.bytes, need.hint)
 			if chain == nil {
 				break
 			}

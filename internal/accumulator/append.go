@@ -147,7 +147,7 @@ func (a *Accumulator) appendSlow(ctx context.Context, t *Topic, e *recordbatch.E
 			continue // the sticky partition changed in the meantime: follow it
 		}
 		if err := w.allocate(ctx, p, need, opts); err != nil {
-			return AppendResult{}, err
+			return AppendResult{}, bufferpool.WithTrouble(err, p.LastError)
 		}
 	}
 }
@@ -275,7 +275,7 @@ func (w *appendState) allocate(ctx context.Context, p *Partition, need missingMe
 	}
 	w.allocated = need
 	try := func(account *bufferpool.Account) bool { // Get below waits for the last account tried
-		w.account, w.chain = account, a.pool.TryGet(account, need.bytes, need.hint)
+		w.account, w.chain = account, a.pool.TryGet(account, &p.Topic.memory, need.bytes, need.hint)
 		return w.chain != nil
 	}
 	// Failed records hold memory until their callbacks have run. If a callback that enqueues such records elsewhere needed that
@@ -288,7 +288,7 @@ func (w *appendState) allocate(ctx context.Context, p *Partition, need missingMe
 	}
 	var err error
 	began := time.Now()
-	w.chain, err = a.pool.Get(ctx, w.account, need.bytes, need.hint, opts.Wait)
+	w.chain, err = a.pool.Get(ctx, w.account, &p.Topic.memory, need.bytes, need.hint, opts.Wait)
 	took := time.Since(began)
 	opts.Wait, w.waited = opts.Wait-took, w.waited+took
 	return err

@@ -17,7 +17,7 @@ const (
 
 // RecordCapacity returns how many records like e a buffer of bufferBytes holds while the first of the brokers does not respond. brokers are
 // those that lead a partition in use. The result is less than bufferBytes divided by the record's size, because part of the
-// buffer is reserved for the other brokers and for callbacks. RecordCapacity fills a real buffer, so that it is right whatever the rules
+// buffer is reserved for the other brokers, other topics and callbacks. RecordCapacity fills a real buffer, so that it is right whatever the rules
 // are.
 func RecordCapacity(bufferBytes int64, brokers []int32, settings *PartitionConfig, e *recordbatch.Entry) int64 {
 	tried := min(bufferBytes, max(sampleBytesMin, sampleRecordsMin*int64(e.SizeMax())))
@@ -29,7 +29,7 @@ func RecordCapacity(bufferBytes int64, brokers []int32, settings *PartitionConfi
 	if len(brokers) > 0 {
 		leader.Account = pool.Account(brokers[0])
 	}
-	pool.SetAccounts(append([]int32{bufferpool.Callbacks}, brokers...))
+	pool.SetAccounts(append([]int32{bufferpool.Callbacks, bufferpool.Spare}, brokers...))
 	view := &partitioner.TopicView{Partitions: 1, Available: []int32{0}}
 	sticky := partitioner.NewSticky(partitioner.StickyOptions{Seed: 1}, view)
 	topic := NewTopic("", settings, sticky, leader)

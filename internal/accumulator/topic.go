@@ -4,6 +4,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/omnibus-kafka/omnibus/internal/bufferpool"
 	"github.com/omnibus-kafka/omnibus/internal/partitioner"
 )
 
@@ -16,6 +17,7 @@ type Topic struct {
 	// leaderless is the Leader of partitions that have no leader. It never changes.
 	leaderless *Leader
 
+	memory   bufferpool.Topic
 	snapshot atomic.Pointer[topicSnapshot]
 	// limitBytes is the size of the largest batch that the topic is not known to reject.
 	limitBytes atomic.Int64

@@ -105,7 +105,7 @@ func (r *replay) openBrokers() {
 	for _, b := range r.brokers {
 		brokers = append(brokers, core.Broker{ID: b.id, Address: "replay", Account: r.pool.Account(b.id)})
 	}
-	r.pool.SetAccounts(accounts)
+	r.pool.SetAccounts(append(accounts, bufferpool.Spare))
 	r.core.UpdateBrokers(0, brokers)
 }
 

@@ -11,7 +11,11 @@ const Callbacks int32 = -2
 // free for these records when the metadata comes.
 const Held int32 = -3
 
-// Account is an account that memory is charged to: a broker's, NoLeader's or Callbacks'. It exists as long as its pool. There are
+// Spare is the id of the account for topics that hold little memory and find their own account full. It has a share only if it is
+// passed to SetAccounts, and never uses the shared half.
+const Spare int32 = -4
+
+// Account is an account that memory is charged to: a broker's, or one of those above. It exists as long as its pool. There are
 // as many accounts as there ever were broker ids in the cluster.
 type Account struct {
 	id int32
@@ -44,8 +48,9 @@ func roundUpToSlabs(bytes int64, c SizeClass) int64 {
 	return (max(bytes, 1) + size - 1) &^ (size - 1)
 }
 
-// addUsedBytesLocked changes the used bytes of a by delta.
-func (p *Pool) addUsedBytesLocked(a *Account, delta int64) {
+// addUsedBytesLocked changes the used bytes of a and t by delta.
+func (p *Pool) addUsedBytesLocked(a *Account, t *Topic, delta int64) {
+	t.addUsedBytes(delta)
 	p.mu.sharedUsed -= a.sharedBytesUsed()
 	a.used += delta
 	p.mu.used += delta
@@ -103,18 +108,18 @@ func (p *Pool) fitsLocked(a *Account, charge int64) bool {
 }
 
 // allocateLocked returns the slabs for a request, the largest first, or nil if it does not fit.
-func (p *Pool) allocateLocked(a *Account, bytes int64, hint SizeClass) (chain *Slab) {
+func (p *Pool) allocateLocked(a *Account, t *Topic, bytes int64, hint SizeClass) (chain *Slab) {
 	charge := a.costOf(bytes, hint)
 	if !p.fitsLocked(a, charge) {
 		return nil
 	}
-	p.addUsedBytesLocked(a, charge)
+	p.addUsedBytesLocked(a, t, charge)
 	if hint == ChargeOnly {
-		return &Slab{account: a, charged: int32(charge)}
+		return &Slab{account: a, topic: t, charged: int32(charge)}
 	}
 	for c := Class1K; charge > 0; c++ {
 		for charge > 0 && (c == Class64K || charge%int64((c+1).Bytes()) != 0) {
-			chain = p.allocateSlabLocked(a, c, chain)
+			chain = p.allocateSlabLocked(a, t, c, chain)
 			charge -= int64(c.Bytes())
 		}
 	}

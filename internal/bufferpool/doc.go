@@ -7,8 +7,8 @@
 // Slabs are cut out of arenas of 64 KiB, which have a bit for each free KiB. Neighbours merge by themselves, and four small slabs
 // can replace a large one, so any free KiB can serve any request. Memory is charged to accounts:
 //
-//	├───────────── guaranteed: half ──────────────┤├──────── shared: the other half ───────┤
-//	│ broker 1 │ broker 2 │ no leader │ callbacks ││ accounts that exceed their own share  │
+//	├───────────────── guaranteed: half ──────────────────┤├──────── shared: the other half ───────┤
+//	│ broker 1 │ broker 2 │ no leader │ callbacks │ spare ││ accounts that exceed their own share  │
 //
 // The rules are:
 //
@@ -21,6 +21,8 @@
 //     half waits for more of it than is free, no other account gets any. So a large request can collect the memory that it needs.
 //  4. A request that needs more than the shared half and its own share limits the others to a quarter of their shares. A request
 //     above seven eighths of buffer.memory waits until that much happens to be free, and blocks only its own account.
+//  5. A request that its account cannot serve uses the spare account, as far as package fairshare allows that to its topic. So a topic
+//     whose records cannot leave does not stop the other topics of its broker.
 //
 // Rejected: a free list for each size, because a full pool would have to allocate whenever it needs other sizes than the free
 // ones. Also rejected: a condition variable or a semaphore, because woken waiters compete with new callers, and large requests

@@ -22,6 +22,9 @@ type TimeoutError struct {
 
 	Account     int32 // a broker's id, NoLeader or Callbacks
 	AccountUsed int64 // bytes used by that account
+
+	// Trouble is why the earlier records of the request's topic do not leave, if the caller of the pool knows and has added that.
+	Trouble error
 }
 
 // ReservedForOthers reports whether there was enough free memory, but the account may not use it because it is reserved for others.
@@ -38,6 +41,14 @@ func (e *TimeoutError) Error() string {
 	}
 	return fmt.Sprintf("bufferpool: no space for %d bytes within %v: %d of %d bytes are in use: %s",
 		e.Wanted, e.Waited, e.Used, e.Total, hint)
+}
+
+// WithTrouble sets the Trouble of err if that is a *TimeoutError, and returns err.
+func WithTrouble(err error, trouble func() error) error {
+	if timeout, ok := errors.AsType[*TimeoutError](err); ok {
+		timeout.Trouble = trouble()
+	}
+	return err
 }
 
 // Unwrap returns ErrTimeout.

@@ -102,7 +102,7 @@ func (m *model) get() {
 	id := NoLeader + int32(m.random.IntN(7))
 	bytes := 1 + m.random.IntN(1<<uint(4+m.random.IntN(15)))
 	hint := SizeClass(m.random.IntN(int(classCount)))
-	chain := m.pool.TryGet(m.pool.Account(id), bytes, hint)
+	chain := m.pool.TryGet(m.pool.Account(id), nil, bytes, hint)
 	charge := m.charge(id, int64(bytes), hint)
 	if (chain != nil) != m.room(id, charge) {
 		m.Fatalf("account %d, %d bytes: got %v, but room %v", id, bytes, chain != nil, chain == nil)

@@ -41,16 +41,18 @@ type Pool struct {
 
 	mu struct {
 		sync.Mutex
-		accounts   map[int32]*Account
-		brokers    int                  // number of brokers with a share
-		shared     int64                // memory that belongs to no share
-		used       int64                // sum of all accounts' used bytes
-		sharedUsed int64                // sum of the used bytes that exceed the accounts' shares
-		waiting    []*Account           // accounts with waiters, in the order of their turns
-		reserved   reservation          // by the waiting accounts
-		freeLists  [classCount][]*arena // by the class of the arenas' largest free slab
-		closed     bool
-		stats      Stats // the counters and Held
+		accounts      map[int32]*Account
+		spare         *Account
+		brokers       int                  // number of brokers with a share
+		shared        int64                // memory that belongs to no share
+		used          int64                // sum of all accounts' used bytes
+		sharedUsed    int64                // sum of the used bytes that exceed the accounts' shares
+		waiting       []*Account           // accounts with waiters, in the order of their turns
+		waitingTopics []*Topic             // topics with waiters
+		reserved      reservation          // by the waiting accounts
+		freeLists     [classCount][]*arena // by the class of the arenas' largest free slab
+		closed        bool
+		stats         Stats // the counters and Held
 	}
 }
 
@@ -59,6 +61,7 @@ type Pool struct {
 func New(total int64, hooks Hooks) *Pool {
 	p := &Pool{total: roundUpToSlabs(total, Class1K), hooks: hooks}
 	p.mu.accounts = make(map[int32]*Account)
+	p.mu.spare = p.accountLocked(Spare)
 	p.SetAccounts(nil)
 	return p
 }
@@ -80,21 +83,32 @@ func (p *Pool) accountLocked(id int32) *Account {
 	return a
 }
 
+// spareDivisor is the part of the pool that Spare has.
+const spareDivisor = 16
+
 // SetAccounts sets the accounts that have a share. It must be called whenever the brokers that are written to change. NoLeader
-// always has a share. Half of the pool is divided into equal shares for the brokers, in whole KiB. If there are brokers, NoLeader
-// and Callbacks have at most a 32nd of the pool each; above 1 MiB a 64th, since these shares mostly lie idle. An account that
-// has lost its share keeps its memory until that is returned, as part of the shared half.
+// always has a share. Half of the pool, less the share of Spare, is divided into equal shares for the brokers, in whole KiB. If there are
+// brokers, NoLeader and Callbacks have at most a 32nd of the pool each; above 1 MiB a 64th, since these shares mostly lie idle. An account
+// that has lost its share keeps its memory until that is returned, as part of the shared half.
 func (p *Pool) SetAccounts(ids []int32) {
 	named := slices.Concat(ids, []int32{NoLeader})
 	slices.Sort(named)
 	named = slices.Compact(named)
+
+	var spare int64
+	if slices.Contains(named, Spare) {
+		named = without(named, Spare)
+		spare = p.total / spareDivisor &^ 1023
+	}
+
+	guaranteed := p.total/2 - spare
 	others, _ := slices.BinarySearch(named, 0) // ids below 0 are not brokers
 	brokers := len(named) - others
-	reserve := p.total / 2 / int64(len(named)) &^ 1023
+	reserve := guaranteed / int64(len(named)) &^ 1023
 	if brokers > 0 {
 		reserve = min(reserve, min(p.total/32, max(1<<20, p.total/64))&^1023)
 	}
-	share := (p.total/2 - reserve*int64(others)) / int64(max(brokers, 1)) &^ 1023
+	share := (guaranteed - reserve*int64(others)) / int64(max(brokers, 1)) &^ 1023
 
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -108,23 +122,36 @@ func (p *Pool) SetAccounts(ids []int32) {
 			p.accountLocked(id).share = share
 		}
 	}
-	p.mu.brokers, p.mu.shared, p.mu.sharedUsed = brokers, p.total-reserve*int64(others)-share*int64(brokers), 0
+	p.mu.spare.share = spare
+	p.mu.brokers = brokers
+	p.mu.shared = p.total - spare - reserve*int64(others) - share*int64(brokers)
+
+	p.mu.sharedUsed = 0
 	for _, a := range p.mu.accounts {
 		p.mu.sharedUsed += a.sharedBytesUsed()
 	}
 	p.serveWaitersLocked()
 }
 
-// TryGet returns a chain of slabs with room for the given number of bytes, charged to a. It returns nil if there is not enough
+// TryGet returns a chain of slabs with room for the given number of bytes of a topic, charged to a or else to Spare. It returns nil if there is not enough
 // memory now, if others wait for it, or if the pool is closed. It never waits. The slabs are of class hint or larger, and less
 // than one slab of class hint is wasted. If the account's share is too small for that, the slabs are smaller.
-func (p *Pool) TryGet(a *Account, bytes int, hint SizeClass) *Slab {
+func (p *Pool) TryGet(a *Account, t *Topic, bytes int, hint SizeClass) *Slab {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if len(a.waiters) > 0 || p.mu.closed || int64(bytes) > p.total {
+	if p.mu.closed || int64(bytes) > p.total {
 		return nil
 	}
-	return p.allocateLocked(a, int64(bytes), hint)
+
+	if len(a.waiters) == 0 {
+		if chain := p.allocateLocked(a, t, int64(bytes), hint); chain != nil {
+			return chain
+		}
+	}
+	if t == nil || len(t.waiters) > 0 {
+		return nil
+	}
+	return p.allocateSpareLocked(t, int64(bytes), hint)
 }
 
 // ExhaustedError returns the error for a request for which TryGet found no memory, after any earlier waits of its caller.
@@ -161,7 +188,7 @@ func (p *Pool) ReleaseUnusedTail(s *Slab) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	first := s.first + uint8(kept>>10)
-	tail := Slab{Buf: s.Buf[kept:kept], account: s.account, arena: s.arena, first: first}
+	tail := Slab{Buf: s.Buf[kept:kept], account: s.account, topic: s.topic, arena: s.arena, first: first}
 	s.Buf = s.Buf[:len(s.Buf):kept]
 	p.putLocked(&tail)
 	p.serveWaitersLocked()
@@ -180,8 +207,7 @@ func (p *Pool) Close() {
 	defer p.mu.Unlock()
 	p.mu.closed = true
 	for len(p.mu.waiting) > 0 {
-		a := p.mu.waiting[0]
-		p.wakeWaiterLocked(a, a.waiters[0], nil)
+		p.wakeWaiterLocked(p.mu.waiting[0].waiters[0], nil)
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 
 func (p *Pool) mustTryGet(t *testing.T, a *Account, bytes int, hint SizeClass) *Slab {
 	t.Helper()
-	s := p.TryGet(a, bytes, hint)
+	s := p.TryGet(a, nil, bytes, hint)
 	if s == nil {
 		t.Fatalf("no room for %d bytes: %+v, account %d: %+v", bytes, p.Stats(), a.id, p.AccountStats(a))
 	}
@@ -22,7 +22,7 @@ func (p *Pool) mustTryGet(t *testing.T, a *Account, bytes int, hint SizeClass) *
 // fill takes memory for a in 1 KiB slabs until there is no more, and returns it as one chain.
 func (p *Pool) fill(a *Account) (chain *Slab) {
 	for {
-		s := p.TryGet(a, 1, Class1K)
+		s := p.TryGet(a, nil, 1, Class1K)
 		if s == nil {
 			return chain
 		}
@@ -128,7 +128,7 @@ func TestRemovedAccountDrainsAndComesBack(t *testing.T) {
 	if s := p.AccountStats(gone); s.Share != 0 || s.Used != 31<<18 {
 		t.Errorf("removed account: %+v", s)
 	}
-	if p.TryGet(gone, 1, Class1K) != nil {
+	if p.TryGet(gone, nil, 1, Class1K) != nil {
 		t.Error("the removed account got more although the shared half is overdrawn")
 	}
 	fresh := p.Account(2)
@@ -162,12 +162,12 @@ func TestLargeRequestIsServedWhenThePoolIsQuiet(t *testing.T) {
 	p.SetAccounts([]int32{1, 2})
 	a, b := p.Account(1), p.Account(2)
 	all := p.mustTryGet(t, a, 1<<20, Class16K)
-	if p.TryGet(b, 1, Class1K) != nil {
+	if p.TryGet(b, nil, 1, Class1K) != nil {
 		t.Error("there is more memory than there is")
 	}
 	p.Put(all)
 	small := p.mustTryGet(t, b, 1, Class1K)
-	if p.TryGet(a, 1<<20, Class1K) != nil {
+	if p.TryGet(a, nil, 1<<20, Class1K) != nil {
 		t.Error("all of it was given although 1 KiB is used")
 	}
 	p.Put(p.mustTryGet(t, a, 1<<20-1<<10, Class1K))
@@ -177,12 +177,12 @@ func TestLargeRequestIsServedWhenThePoolIsQuiet(t *testing.T) {
 func TestRequestAboveTotalFailsAtOnce(t *testing.T) {
 	p := New(64<<10, Hooks{})
 	a := p.Account(NoLeader)
-	_, err := p.Get(t.Context(), a, 64<<10+1, Class1K, time.Hour)
+	_, err := p.Get(t.Context(), a, nil, 64<<10+1, Class1K, time.Hour)
 	var tooLarge *TooLargeError
 	if !errors.As(err, &tooLarge) || tooLarge.Max != 64<<10 {
 		t.Errorf("%v", err)
 	}
-	if p.TryGet(a, int(^uint(0)>>1), Class1K) != nil {
+	if p.TryGet(a, nil, int(^uint(0)>>1), Class1K) != nil {
 		t.Error("TryGet gave more than there is")
 	}
 }
@@ -209,10 +209,10 @@ func TestClosedPoolRefusesAndTakesBack(t *testing.T) {
 	a := p.Account(NoLeader)
 	s := p.mustTryGet(t, a, 1, Class1K)
 	p.Close()
-	if p.TryGet(a, 1, Class1K) != nil {
+	if p.TryGet(a, nil, 1, Class1K) != nil {
 		t.Error("TryGet after Close")
 	}
-	if _, err := p.Get(t.Context(), a, 1, Class1K, time.Second); !errors.Is(err, ErrClosed) {
+	if _, err := p.Get(t.Context(), a, nil, 1, Class1K, time.Second); !errors.Is(err, ErrClosed) {
 		t.Errorf("%v", err)
 	}
 	p.Put(s)
@@ -291,7 +291,7 @@ func TestUseAfterPutIsFoundOutInAPoisonedPool(t *testing.T) {
 	}
 	p.Put(p.mustTryGet(t, a, 1, Class4K))
 	stale[3] = 'x'
-	if got := panics(func() { p.TryGet(a, 1, Class4K) }); got != writtenAfterReturn {
+	if got := panics(func() { p.TryGet(a, nil, 1, Class4K) }); got != writtenAfterReturn {
 		t.Errorf("a write after the return: %v", got)
 	}
 }
@@ -302,8 +302,8 @@ func TestGetAndPutDoNotAllocateOnceWarm(t *testing.T) {
 	a, b := p.Account(1), p.Account(2)
 	ctx := context.Background()
 	allocs := testing.AllocsPerRun(1000, func() {
-		one := p.TryGet(a, 1, Class16K)
-		two, err := p.Get(ctx, b, 100_000, Class1K, time.Second)
+		one := p.TryGet(a, nil, 1, Class16K)
+		two, err := p.Get(ctx, b, nil, 100_000, Class1K, time.Second)
 		if one == nil || err != nil {
 			t.Fatal(one, err)
 		}
@@ -319,6 +319,6 @@ func BenchmarkTryGetPut16K(b *testing.B) {
 	p := New(32<<20, Hooks{})
 	a := p.Account(NoLeader)
 	for b.Loop() {
-		p.Put(p.TryGet(a, 1, Class16K))
+		p.Put(p.TryGet(a, nil, 1, Class16K))
 	}
 }

@@ -43,6 +43,7 @@ type Slab struct {
 	Next *Slab
 
 	account *Account // the account that was charged; nil while the slab is in the pool
+	topic   *Topic
 	arena   *arena
 	first   uint8 // index of its first KiB in the arena
 	charged int32 // bytes, if the slab has no arena: see ChargeOnly
@@ -51,10 +52,13 @@ type Slab struct {
 // Charged returns the bytes of a ChargeOnly slab.
 func (s *Slab) Charged() int { return int(s.charged) }
 
+// Account returns the account that the slab is charged to.
+func (s *Slab) Account() *Account { return s.account }
+
 // SplitCharge moves a part of a ChargeOnly slab to a new one, so that the two can be returned separately.
 func (s *Slab) SplitCharge(bytes int) *Slab {
 	s.charged -= int32(bytes)
-	return &Slab{account: s.account, charged: int32(bytes)}
+	return &Slab{account: s.account, topic: s.topic, charged: int32(bytes)}
 }
 
 // arenaMask returns the bits of s in its arena.
@@ -137,11 +141,11 @@ func (p *Pool) findArenaLocked(c SizeClass) *arena {
 
 // allocateSlabLocked adds a slab of class c to the front of the chain, or four slabs of a quarter of the size. The caller must make sure
 // that there is enough free memory.
-func (p *Pool) allocateSlabLocked(a *Account, c SizeClass, chain *Slab) *Slab {
+func (p *Pool) allocateSlabLocked(a *Account, t *Topic, c SizeClass, chain *Slab) *Slab {
 	from := p.findArenaLocked(c)
 	if from == nil {
 		for range 4 {
-			chain = p.allocateSlabLocked(a, c-1, chain)
+			chain = p.allocateSlabLocked(a, t, c-1, chain)
 		}
 		return chain
 	}
@@ -152,7 +156,7 @@ func (p *Pool) allocateSlabLocked(a *Account, c SizeClass, chain *Slab) *Slab {
 	}
 	first := uint8(bits.TrailingZeros64(found))
 	s := from.slab(first)
-	*s = Slab{Buf: from.buf[int(first)<<10:][:0:c.Bytes()], Next: chain, account: a, arena: from, first: first}
+	*s = Slab{Buf: from.buf[int(first)<<10:][:0:c.Bytes()], Next: chain, account: a, topic: t, arena: from, first: first}
 	from.free &^= s.arenaMask()
 	from.idle = false
 	p.addToFreeListLocked(from)
@@ -169,7 +173,7 @@ func (p *Pool) putLocked(s *Slab) {
 		panic(returnedTwice)
 	}
 	if s.arena == nil {
-		p.addUsedBytesLocked(s.account, -int64(s.charged))
+		p.addUsedBytesLocked(s.account, s.topic, -int64(s.charged))
 		s.account = nil
 		return
 	}
@@ -179,7 +183,7 @@ func (p *Pool) putLocked(s *Slab) {
 			memory[i] = poisonByte
 		}
 	}
-	p.addUsedBytesLocked(s.account, -int64(cap(s.Buf)))
+	p.addUsedBytesLocked(s.account, s.topic, -int64(cap(s.Buf)))
 	s.account = nil
 	s.arena.free |= s.arenaMask()
 	p.addToFreeListLocked(s.arena)

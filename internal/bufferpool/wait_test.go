@@ -33,7 +33,7 @@ func waitFor(t *testing.T, p *Pool, l *log, name string, a *Account, bytes int) 
 	before := p.Stats().Waiters
 	chains := make(chan *Slab, 1)
 	go func() {
-		s, err := p.Get(context.Background(), a, bytes, Class1K, time.Hour)
+		s, err := p.Get(context.Background(), a, nil, bytes, Class1K, time.Hour)
 		if err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -64,7 +64,7 @@ func TestWaitersOfAnAccountAreServedInTheirOrder(t *testing.T) {
 		if got := l.take(); len(got) != 0 {
 			t.Errorf("%v overtook the first waiter, which needs more", got)
 		}
-		if p.TryGet(a, 1, Class1K) != nil {
+		if p.TryGet(a, nil, 1, Class1K) != nil {
 			t.Error("a newcomer overtook a waiter")
 		}
 		var order []string
@@ -130,7 +130,7 @@ func TestLargeWaiterGathersWhileOthersLiveOnTheirShares(t *testing.T) {
 			if served := l.take(); len(served) > 0 {
 				t.Fatalf("%v served after %d KiB", served, i+1)
 			}
-			if p.TryGet(p.Account(4), 1, Class1K) != nil {
+			if p.TryGet(p.Account(4), nil, 1, Class1K) != nil {
 				t.Fatal("shared memory went to a newcomer")
 			}
 		}
@@ -156,7 +156,7 @@ func TestRequestAboveHalfHoldsTheOthersToAQuarterOfTheirShares(t *testing.T) {
 		some := p.mustTryGet(t, b, 60<<10, Class1K)
 		l := new(log)
 		got := waitFor(t, p, l, "large", a, 200<<10)
-		if p.TryGet(b, 1, Class1K) != nil {
+		if p.TryGet(b, nil, 1, Class1K) != nil {
 			t.Error("a busy account got more while the large request gathers")
 		}
 		p.Put(some)
@@ -182,7 +182,7 @@ func TestRequestForAllOfThePoolHoldsUpItsOwnAccountOnly(t *testing.T) {
 		l := new(log)
 		got := waitFor(t, p, l, "large", a, 250<<10)
 		p.Put(p.mustTryGet(t, b, 30<<10, Class1K))
-		if p.TryGet(a, 1, Class1K) != nil {
+		if p.TryGet(a, nil, 1, Class1K) != nil {
 			t.Error("a newcomer overtook the large request of its account")
 		}
 		p.Put(some)
@@ -201,7 +201,7 @@ func TestRequestAboveHalfDoesNotOvertakeAWaiter(t *testing.T) {
 		out := p.mustTryGet(t, p.Account(1), 150<<10, Class1K)
 		l := new(log)
 		got := waitFor(t, p, l, "waiter", p.Account(2), 100<<10)
-		if p.TryGet(p.Account(NoLeader), 131<<10, Class1K) != nil {
+		if p.TryGet(p.Account(NoLeader), nil, 131<<10, Class1K) != nil {
 			t.Error("a large request took what another account gathers")
 		}
 		p.Put(out)
@@ -236,24 +236,24 @@ func TestEveryEndOfAWaitLeaksNothing(t *testing.T) {
 		chain := p.fill(a)
 		began := time.Now()
 
-		_, err := p.Get(t.Context(), a, 2000, Class1K, 3*time.Second)
+		_, err := p.Get(t.Context(), a, nil, 2000, Class1K, 3*time.Second)
 		var timeout *TimeoutError
 		if !errors.As(err, &timeout) || time.Since(began) != 3*time.Second {
 			t.Errorf("after %v: %v", time.Since(began), err)
-		} else if want := (TimeoutError{2000, 3 * time.Second, 64 << 10, 64 << 10, NoLeader, 64 << 10}); *timeout != want {
+		} else if want := (TimeoutError{2000, 3 * time.Second, 64 << 10, 64 << 10, NoLeader, 64 << 10, nil}); *timeout != want {
 			t.Errorf("%+v, want %+v", *timeout, want)
 		}
 
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if _, err := p.Get(ctx, a, 2000, Class1K, time.Hour); !errors.Is(err, context.DeadlineExceeded) {
+		if _, err := p.Get(ctx, a, nil, 2000, Class1K, time.Hour); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("%v", err)
 		}
 
 		var wg sync.WaitGroup
 		for range 3 {
 			wg.Go(func() {
-				if _, err := p.Get(t.Context(), a, 1, Class1K, time.Hour); !errors.Is(err, ErrClosed) {
+				if _, err := p.Get(t.Context(), a, nil, 1, Class1K, time.Hour); !errors.Is(err, ErrClosed) {
 					t.Errorf("%v", err)
 				}
 			})
@@ -281,7 +281,7 @@ func TestWaiterThatLeavesLetsThoseBehindItGo(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		left := make(chan error, 1)
 		go func() {
-			_, err := p.Get(ctx, a, 30<<10, Class1K, time.Hour)
+			_, err := p.Get(ctx, a, nil, 30<<10, Class1K, time.Hour)
 			left <- err
 		}()
 		synctest.Wait()
@@ -308,7 +308,7 @@ func TestMemoryThatComesAsAWaitEndsIsNotLost(t *testing.T) {
 			cancel()
 			p.Put(chain)
 		}
-		s, err := p.Get(ctx, a, 2000, Class1K, time.Hour)
+		s, err := p.Get(ctx, a, nil, 2000, Class1K, time.Hour)
 		if err != nil {
 			t.Fatalf("%v, although there is memory", err)
 		}
@@ -330,7 +330,7 @@ func TestPressureIsToldBeforeTheWaitAndMayEndIt(t *testing.T) {
 	}})
 	a := p.Account(NoLeader)
 	chain = p.fill(a)
-	s, err := p.Get(t.Context(), a, 1, Class1K, time.Minute)
+	s, err := p.Get(t.Context(), a, nil, 1, Class1K, time.Minute)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -341,7 +341,7 @@ func TestManyGoroutinesHandMemoryOver(t *testing.T) {
 	const workers, rounds = 16, 300
 	p := New(192<<10, Hooks{Poison: true})
 	p.SetAccounts([]int32{0, 1, 2})
-	all := p.TryGet(p.Account(0), 192<<10, Class64K) // until a call waits
+	all := p.TryGet(p.Account(0), nil, 192<<10, Class64K) // until a call waits
 	if all == nil {
 		t.Fatal("an empty pool does not give all that it has")
 	}
@@ -352,7 +352,7 @@ func TestManyGoroutinesHandMemoryOver(t *testing.T) {
 			for round := range rounds {
 				ctx, cancel := context.WithTimeout(t.Context(), time.Duration(round%7)*100*time.Microsecond)
 				bytes := 1 + (worker*7919+round*104729)%(48<<10)
-				chain, err := p.Get(ctx, a, bytes, SizeClass(round%int(classCount)), time.Duration(1+round%3)*time.Millisecond)
+				chain, err := p.Get(ctx, a, nil, bytes, SizeClass(round%int(classCount)), time.Duration(1+round%3)*time.Millisecond)
 				cancel()
 				if err != nil {
 					if !errors.Is(err, ErrTimeout) && !errors.Is(err, context.DeadlineExceeded) {
@@ -394,11 +394,11 @@ func TestManyGoroutinesHandMemoryOver(t *testing.T) {
 func TestWaitingAllocatesNextToNothingOnceWarm(t *testing.T) {
 	p := New(64<<10, Hooks{})
 	a := p.Account(NoLeader)
-	held := p.TryGet(a, 64<<10, Class64K)
+	held := p.TryGet(a, nil, 64<<10, Class64K)
 	p.hooks.OnPressure = func() { p.Put(held) }
 	allocs := testing.AllocsPerRun(1000, func() {
 		var err error
-		if held, err = p.Get(t.Context(), a, 64<<10, Class64K, time.Hour); err != nil {
+		if held, err = p.Get(t.Context(), a, nil, 64<<10, Class64K, time.Hour); err != nil {
 			t.Fatal(err)
 		}
 	})
@@ -416,11 +416,11 @@ func TestAWaiterServesAnotherCall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := New(64<<10, Hooks{})
 		a := p.Account(NoLeader)
-		held := p.TryGet(a, 64<<10, Class64K)
+		held := p.TryGet(a, nil, 64<<10, Class64K)
 		for round := range 10 {
 			got := make(chan *Slab)
 			go func() {
-				s, err := p.Get(t.Context(), a, 64<<10, Class64K, time.Duration(round+1)*time.Second)
+				s, err := p.Get(t.Context(), a, nil, 64<<10, Class64K, time.Duration(round+1)*time.Second)
 				if err != nil {
 					t.Errorf("round %d: %v", round, err)
 				}
@@ -431,7 +431,7 @@ func TestAWaiterServesAnotherCall(t *testing.T) {
 			held = <-got
 		}
 		var late *TimeoutError
-		if _, err := p.Get(t.Context(), a, 1, Class1K, 3*time.Second); !errors.As(err, &late) || late.Waited != 3*time.Second {
+		if _, err := p.Get(t.Context(), a, nil, 1, Class1K, 3*time.Second); !errors.As(err, &late) || late.Waited != 3*time.Second {
 			t.Errorf("a wait that was to take 3 s ended with %v", err)
 		}
 	})

@@ -62,6 +62,7 @@ func (r *sourceReader) forward(
 	where, err := r.appendToPartition(ctx, partition, stored, &accumulator.AppendOptions{Wait: wait, Tag: position, Callback: admission.Callback})
 	if err == nil {
 		p.last.Store(position) // before progress says that it was passed on
+		r.progress.unpublished.Add(1)
 		return true, nil
 	}
 	p.open.Add(-1)

@@ -146,8 +146,13 @@ func (f *Forwarder) Pipeline() *pipeline.Pipeline { return f.pipeline.Load() }
 func (f *Forwarder) PendingRecords() int64 {
 	checkpointer := f.checkpointer.Load() // first: a new session's has nothing unconfirmed, which its progress counts as unread
 	p := f.sent.Load()
-	records := f.Source.Count(max(p.read.Load(), p.done))
-	records += p.lagging.Load()
+
+	p.publishing.Lock()
+	passedOn := p.unpublished.Load()
+	unread := f.Source.Count(max(p.read.Load(), p.done))
+	records := max(unread+p.lagging.Load()-passedOn, 0)
+	p.publishing.Unlock()
+
 	records += p.pendingRecords()
 	records += checkpointer.UnconfirmedRecords()
 	return records + int64(len(f.MissingPositions()))

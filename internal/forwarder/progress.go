@@ -16,6 +16,10 @@ type Progress struct {
 	// records that were read and wait for room.
 	next, read atomic.Uint64
 	lagging    atomic.Int64
+	// unpublished is the number of records that were passed on, and that read or lagging still count. publishing is held while these
+	// three are changed or read together.
+	unpublished atomic.Int64
+	publishing  sync.Mutex
 	// done is the position before which earlier sessions have finished all records. They are read again, but are not pending.
 	done uint64
 

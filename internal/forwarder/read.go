@@ -116,10 +116,16 @@ func (r *sourceReader) updateProgress() {
 	for p := range r.lagging {
 		next = min(next, p.next)
 	}
-	r.progress.lagging.Store(r.skipped) // before read: see Forwarder.PendingRecords
+
+	r.progress.publishing.Lock()
+	r.progress.lagging.Store(r.skipped)
+	r.progress.unpublished.Store(0)
+	grown := r.progress.read.Swap(r.next) != r.next
+	r.progress.publishing.Unlock()
+
 	// The source removes records only at a save, and no acknowledgement may follow a rejected record. A save also records where a
 	// journal ends, so that the next process notices if it is shorter.
-	moved, grown := r.progress.next.Swap(next) != next, r.progress.read.Swap(r.next) != r.next
+	moved := r.progress.next.Swap(next) != next
 	if moved || grown && r.traits.KeepsFinished {
 		r.checkpointer.SaveSoon()
 	}

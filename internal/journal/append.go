@@ -41,6 +41,8 @@ type FullError struct {
 	Bytes, BytesMax int64
 	// Needed is the space that the record needs at most.
 	Needed int64
+	// Topic is set if the log has room, but keeps it for other topics than this one.
+	Topic string
 }
 
 // Error returns a text with both sizes and how to make room.
@@ -80,7 +82,7 @@ func (l *Log) TryAppendGroup(g RecordGroup) (first uint64, err error) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if err := l.appendErrLocked(int64(size)); err != nil {
+	if err := l.appendErrLocked(g, int64(size)); err != nil {
 		return 0, err
 	}
 	if !l.hasSpaceLocked(size) {
@@ -106,22 +108,31 @@ func (l *Log) WaitForSpace(ctx context.Context, g RecordGroup) error {
 	return l.waitUntil(ctx, &l.mu.changed, func() bool { return l.hasSpaceLocked(size) })
 }
 
-// appendErrLocked returns an error if a record of this size cannot be appended, even after a wait.
-func (l *Log) appendErrLocked(size int64) error {
+// appendErrLocked returns an error if a group of this size cannot be appended, even after a wait for the disk.
+func (l *Log) appendErrLocked(g RecordGroup, size int64) error {
+	var full *FullError
 	switch {
 	case l.mu.err != nil:
 		return l.mu.err
 	case l.mu.closing:
 		return ErrClosed
 	case l.options.BytesMax > 0 && l.mu.bytes+size > l.options.BytesMax:
-		l.mu.full = true
-		if len(l.mu.segments) == 1 && !l.mu.needsRoll { // the only segment cannot be removed while it is being written
-			l.mu.needsRoll = true
-			l.wakeWriter()
-		}
-		return &FullError{Bytes: l.mu.bytes, BytesMax: l.options.BytesMax, Needed: size}
+		full = &FullError{Bytes: l.mu.bytes, BytesMax: l.options.BytesMax, Needed: size}
+	case l.isCrowdedLocked(size):
+		full = l.checkSharesLocked(g, size)
+	default:
+		return nil
 	}
-	return nil
+
+	l.mu.full = true // also if the group has room: the rest is smaller than a segment, so it must be freed sooner
+	if full == nil {
+		return nil
+	}
+	if len(l.mu.segments) == 1 && !l.mu.needsRoll { // the only segment cannot be removed while it is being written
+		l.mu.needsRoll = true
+		l.wakeWriter()
+	}
+	return full
 }
 
 // appendLocked adds a group to the open frame. A note can only be at the start of a frame, so its group begins a new one.

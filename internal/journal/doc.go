@@ -46,6 +46,7 @@
 //	append.go      storing several records and a note atomically
 //	checkpoint.go  saving checkpoints, and removing the segments that they finish
 //	compact.go     how a record that waits holds only its own bytes
+//	shares.go      how topics share the room
 //	spill.go       Options.SpillAfter: readers get records before they are written, and most records never are
 //	refused.go     the log of rejected records
 //

@@ -37,6 +37,7 @@ type Log struct {
 	writerDone     chan struct{} // closed when the writer has ended
 	retry          chan struct{} // wakes the writer after a failure
 	memoryPressure chan struct{} // see MemoryPressure
+	countsWanted   chan struct{} // see CountsWanted
 	files          sync.Mutex    // held while files are made, replaced and removed
 
 	closeOnce sync.Once
@@ -59,7 +60,7 @@ type Log struct {
 		segments          []*segment // by position; the last one is being written
 		hasSegment        bool       // this process has a segment; without one, the next process would use its positions again
 		needsRoll         bool       // the log is full, and another segment must be begun so that the newest one can be removed
-		full              bool       // an append has found the log full since Compact last looked
+		full              bool       // an append has found the log full or crowded since Compact last looked
 		checkpoint        []byte
 		checkpointErr     error // why the last checkpoints could not be saved
 		changed           notifier
@@ -75,6 +76,13 @@ type Log struct {
 		onDiskError func(error)
 		err         error // why no record can be stored any more
 	}
+}
+
+// Bytes returns the size of the log, with the records that are still to be written.
+func (l *Log) Bytes() int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.mu.bytes
 }
 
 // Dir returns the absolute path of the folder.

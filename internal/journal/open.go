@@ -21,6 +21,8 @@ type Options struct {
 	// SpillAfter, if not 0, lets readers have records at once. Nothing is written before StartSpill or Close is called, and records
 	// that were released by then never are. The log does not use the duration itself: it is for the caller of StartSpill.
 	SpillAfter time.Duration
+	// SharedByTopics keeps each topic from taking all of BytesMax. The user of the log must call CountTopics.
+	SharedByTopics bool
 	// Generations makes the positions of each process begin at a new multiple: see NextGeneration.
 	Generations bool
 	// ReserveBytes are kept free for the checkpoints. Otherwise a disk that the log itself has filled would stay full forever.
@@ -93,6 +95,7 @@ func open(dir string, o Options) (*writer, error) {
 	l := &Log{
 		folder: d, options: o, unlock: unlock, notes: noteFile{folder: d, table: newNoteTable()}, compactor: compactor{running: make(slowLock, 1)},
 		wake: make(chan struct{}, 1), retry: make(chan struct{}, 1), memoryPressure: make(chan struct{}, 1), writerDone: make(chan struct{}),
+		countsWanted: make(chan struct{}, 1),
 	}
 	l.spare = spareFile{folder: d, options: &l.options, files: &l.files, writing: make(slowLock, 1)}
 	l.mu.tail.bytesMax, l.mu.tail.cacheMax, l.mu.unsyncedNotes = o.TailBytes, o.TailBytes, make(map[string]uint64)

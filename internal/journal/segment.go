@@ -22,13 +22,14 @@ const (
 	indexIntervalBytes = 256 << 10
 )
 
-// segment is a file of the log. The log's lock guards last, bytes and index.
+// segment is a file of the log. The log's lock guards last, bytes, index and topics.
 type segment struct {
-	path  string
-	first uint64
-	last  uint64 // position of the last record; first - 1 without records
-	bytes int64  // size of the synced part
-	index []indexEntry
+	path   string
+	first  uint64
+	last   uint64 // position of the last record; first - 1 without records
+	bytes  int64  // size of the synced part
+	index  []indexEntry
+	topics topicCounts
 
 	// A compacted segment covers the positions from first to last, but has records only in runs. It never changes.
 	compacted bool

@@ -252,6 +252,9 @@ func (w *writer) publish(frames []frame) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if l.needsCountsLocked() {
+		wake(l.countsWanted)
+	}
 	for i := range frames {
 		f := &frames[i]
 		f.block.ready = max(f.block.ready, f.end)

@@ -25,19 +25,23 @@ func (s *Source) Append(
 		return 0, err
 	}
 
-	var room <-chan struct{}
-	for ; ; room = s.spaceFreed.next() { // before the append, so that room made in the meantime ends the wait
+	var room, counted <-chan struct{}
+	for ; ; room, counted = s.spaceFreed.next(), s.sharesCounted.next() { // before the append, so that room made in the meantime ends the wait
 		last, err := s.forwarder.Append(len(group.Records), func() (uint64, error) { return s.log.TryAppendGroup(group) }, waiterOf, result)
 		if err == nil {
 			return last, nil
 		}
 		switch full, isFull := errors.AsType[*journal.FullError](err); {
+		case isFull && s.rejectsWhenFull:
+			err = s.fullError(s.timeout, full)
 		case isFull && room == nil:
 			continue
 		case isFull:
 			err = s.within(ctx, wait, func(ctx context.Context) error {
 				select {
 				case <-room:
+					return nil
+				case <-counted:
 					return nil
 				case <-s.forwarder.Closing():
 					return forwarder.ErrClosed
@@ -72,14 +76,17 @@ func (s *Source) within(ctx context.Context, wait *time.Duration, block func(con
 	return err
 }
 
-// waitError is why an Append has failed. It matches the cause that ended its wait.
-type waitError struct {
+// FullError is why an Append has found no room. It matches the cause that ended its wait.
+type FullError struct {
 	text  string
 	cause error
 }
 
-func (e *waitError) Error() string { return e.text }
-func (e *waitError) Unwrap() error { return e.cause }
+// Error returns the sizes, the topic that holds the room, and why.
+func (e *FullError) Error() string { return e.text }
+
+// Unwrap returns the cause that ended the wait.
+func (e *FullError) Unwrap() error { return e.cause }
 
 // oldestPending is the first record of a journal that has no outcome.
 type oldestPending struct {
@@ -90,6 +97,12 @@ type oldestPending struct {
 // fullError returns the error for a record that did not fit into the journal before a wait ended with cause.
 func (s *Source) fullError(cause error, full *journal.FullError) error {
 	text := fmt.Sprintf("the journal is full, with %d bytes of BytesMax (%d): ", full.Bytes, full.BytesMax)
+	var ownTrouble error
+	if full.Topic != "" {
+		text = fmt.Sprintf("the journal is full, with %d bytes of BytesMax (%d) and the rest kept for other topics: ", full.Bytes, full.BytesMax)
+		ownTrouble = s.forwarder.WaitReason(full.Topic)
+	}
+
 	switch oldest := s.oldestPendingRecord(); {
 	case full.Needed > full.BytesMax:
 		text = fmt.Sprintf("the record needs %d bytes, but the journal's BytesMax is %d: raise it", full.Needed, full.BytesMax)
@@ -97,11 +110,12 @@ func (s *Source) fullError(cause error, full *journal.FullError) error {
 		text += "its records were sent, and their space is being freed; slow down or raise BytesMax"
 	case s.forwarder.IsOverflow(oldest.position):
 		text += fmt.Sprintf("its oldest record, number %d for topic %q, was rejected, and %v", oldest.position, oldest.topic, s.OverflowError())
+	case ownTrouble != nil && full.Topic != oldest.topic:
+		text += fmt.Sprintf("topic %q %s", full.Topic, s.waitingText(full.Topic, ownTrouble))
 	default:
 		text += fmt.Sprintf("its oldest record, number %d for topic %q, ", oldest.position, oldest.topic)
 		if why := s.forwarder.WaitReason(oldest.topic); why != nil {
-			text += fmt.Sprintf("is waiting: %v; fix that, or stop the program and set the topic's records aside: omnibus journal refuse %s %s",
-				why, sysfile.QuotePath(s.log.Dir()), oldest.topic)
+			text += s.waitingText(oldest.topic, why)
 		} else {
 			text += "is not acknowledged yet; slow down or raise BytesMax"
 		}
@@ -109,7 +123,13 @@ func (s *Source) fullError(cause error, full *journal.FullError) error {
 	if !errors.Is(cause, s.timeout) {
 		text = fmt.Sprintf("%v: %s", cause, text)
 	}
-	return &waitError{text, cause}
+	return &FullError{text, cause}
+}
+
+// waitingText says why a topic's records wait, and what to do.
+func (s *Source) waitingText(topic string, why error) string {
+	return fmt.Sprintf("is waiting: %v; fix that, or stop the program and set the topic's records aside: omnibus journal refuse %s %s",
+		why, sysfile.QuotePath(s.log.Dir()), topic)
 }
 
 // oldestPendingRecord returns the journal's first record without an outcome, or nil.

@@ -19,14 +19,16 @@ import (
 
 // Source is a forwarder.Source to which this process appends. Its owner calls Prepare, starts the forwarder, and calls Start.
 type Source struct {
-	log       *journal.Log
-	logger    *slog.Logger
-	forwarder *forwarder.Forwarder
-	timeout   error // see Start
+	log             *journal.Log
+	logger          *slog.Logger
+	forwarder       *forwarder.Forwarder
+	timeout         error // see Start
+	rejectsWhenFull bool  // see RejectWhenFull
 
-	oldest     atomic.Pointer[oldestPending] // see oldestPendingRecord
-	spaceFreed spaceFreedSignal
-	tags       struct {
+	oldest        atomic.Pointer[oldestPending] // see oldestPendingRecord
+	spaceFreed    spaceFreedSignal
+	sharesCounted spaceFreedSignal // a topic may have room although no space was freed
+	tags          struct {
 		sync.Mutex
 		reader *journal.Reader
 	}
@@ -45,6 +47,7 @@ type Source struct {
 
 // Open opens the journal in a folder. The result is a *Source.
 func Open(dir string, o journal.Options) (forwarder.Source, error) {
+	o.SharedByTopics = true
 	log, err := journal.Open(dir, o)
 	if err != nil {
 		return nil, err
@@ -123,6 +126,9 @@ func (s *Source) Start(f *forwarder.Forwarder, timeout error) {
 		go s.spillLoop()
 	}
 	go s.compactLoop()
+
+	s.log.CountTopics() // before the first append, which the records of earlier processes would count against
+	go s.countLoop()
 }
 
 // Traits implements forwarder.Source, like the following methods.

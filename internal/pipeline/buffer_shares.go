@@ -37,7 +37,7 @@ func (p *Pipeline) setLeaderAccountsLocked(leading map[int32]struct{}) {
 		return
 	}
 	p.mu.leading = leading
-	p.pool.SetAccounts(append(slices.Collect(maps.Keys(leading)), bufferpool.Callbacks))
+	p.pool.SetAccounts(append(slices.Collect(maps.Keys(leading)), bufferpool.Callbacks, bufferpool.Spare))
 }
 
 // addLeaders adds the leaders of a topic's partitions to leading.

@@ -140,6 +140,7 @@ func Open(ctx context.Context, config Config) *Pipeline {
 	}
 	p.config.Network.Counters = p.Network
 	p.pool = bufferpool.New(config.BufferBytes, bufferpool.Hooks{OnPressure: func() { p.Sender.OnMemoryPressure() }})
+	p.pool.SetAccounts([]int32{bufferpool.Spare})
 	p.leaderless = &accumulator.Leader{
 		Account: p.pool.Account(bufferpool.NoLeader),
 		DownErr: func() error { return core.ErrNoLeader },

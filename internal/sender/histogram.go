@@ -3,6 +3,7 @@ package sender
 import (
 	"math"
 	"math/bits"
+	"slices"
 	"sync"
 	"sync/atomic"
 )
@@ -162,6 +163,22 @@ func (s HistogramSnapshot) Sub(earlier HistogramSnapshot) HistogramSnapshot {
 		}
 	}
 	return since
+}
+
+// Add returns the values of both snapshots.
+func (s HistogramSnapshot) Add(other HistogramSnapshot) HistogramSnapshot {
+	all := slices.Concat(s.buckets, other.buckets)
+	slices.SortFunc(all, func(a, b bucket) int { return a.index - b.index })
+
+	sum := HistogramSnapshot{Count: s.Count + other.Count, Sum: s.Sum + other.Sum, Max: max(s.Max, other.Max)}
+	for _, b := range all {
+		if last := len(sum.buckets) - 1; last >= 0 && sum.buckets[last].index == b.index {
+			sum.buckets[last].count += b.count
+		} else {
+			sum.buckets = append(sum.buckets, b)
+		}
+	}
+	return sum
 }
 
 // bucketOf returns the bucket of v, which must not be negative. Below 2*subBuckets it is v itself. Above, each power of two takes

@@ -26,6 +26,7 @@ type client struct {
 	leaderless *accumulator.Leader
 	topics     []*topic
 	fresh      []*recordbatch.Batch
+	appendErr  error // of the last record
 }
 
 func newClient(d simgen.Rand, bufferBytes int64) client {
@@ -171,6 +172,7 @@ func (s *schedule) produce(r *record) {
 	entry := &recordbatch.Entry{Record: recordbatch.Record{Key: key, Value: value}, Timestamp: stamp}
 	how := &accumulator.AppendOptions{Partition: p, Callback: t, Tag: uint64(sequence), Waiter: r.waiter}
 	_, err := s.client.acc.Append(context.Background(), t.acc, entry, how)
+	s.client.appendErr = err
 	clear(value) // the caller may reuse its buffer after Append
 	s.Record(s.Now, "produce t%d/%d record %d, %d bytes", int64(t.Number), int64(p.Number), int64(sequence), int64(len(value)))
 	if err != nil {

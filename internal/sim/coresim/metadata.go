@@ -69,7 +69,7 @@ func (s *schedule) respondsToControlRequests(p *brokerPeer) bool {
 
 // liveBrokers returns the brokers that are alive.
 func (s *schedule) liveBrokers() (brokers []core.Broker) {
-	ids := append(make([]int32, 0, len(s.peers)+1), bufferpool.Callbacks)
+	ids := append(make([]int32, 0, len(s.peers)+2), bufferpool.Callbacks, bufferpool.Spare)
 	for _, id := range s.cluster.Brokers() {
 		ids = append(ids, id)
 		brokers = append(brokers, core.Broker{ID: id, Address: s.peers[id-1].address(), Account: s.client.pool.Account(id)})

@@ -123,6 +123,7 @@ func (p *Simulator) Run(setup *simgen.Setup, plan fault.Plan, text io.Writer) (r
 	}()
 	s.ScheduleFaults(plan)
 	s.scheduleInitialEvents()
+	s.scheduleFlood(plan)
 	s.runEvents()
 	s.verify()
 	return s.result

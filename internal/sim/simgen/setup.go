@@ -119,7 +119,7 @@ func (d Rand) DurationUpTo(limit time.Duration) time.Duration {
 // Pick returns one of the values.
 func Pick[T any](d Rand, values ...T) T { return values[d.IntN(len(values))] }
 
-// The purposes of a seed's random sources. There are many peers and links: the last two are the first numbers of a range.
+// The purposes of a seed's random sources. There are many peers and links: ForPeers and ForLinks are the first numbers of a range.
 const (
 	ForSetup = iota
 	ForPlan
@@ -134,6 +134,7 @@ const (
 	ForQueries  = 14 // package producersim uses 12, 13 and 15
 	ForPeers    = 16
 	ForLinks    = 1 << 20
+	ForFlood    = ForLinks - 1
 )
 
 // generateSetup draws the configuration of a seed.

@@ -51,3 +51,24 @@ func TestAgent_RefusesOnlyTheTopicThatItMayNotRead(t *testing.T) {
 		return status == http.StatusOK
 	})
 }
+
+func TestAgent_AStuckTopicLeavesTheOthersRoom(t *testing.T) {
+	r := newRig(t, "--bytes-max", "4194304")
+	r.cluster.Fail(kafkatest.Produce, kerr.NotEnoughReplicas.Code, kafkatest.Always, kafkatest.OnTopic("orders"))
+
+	for _, size := range []int{500_000, 50_000, 5_000, 500} {
+		for status := http.StatusOK; status == http.StatusOK; {
+			status, _ = r.post("orders", strings.Repeat("x", size))
+		}
+	}
+	testutil.Eventually(t, "the rejection names the topic and its trouble", func() bool {
+		status, text := r.post("orders", strings.Repeat("x", 500))
+		return status == http.StatusServiceUnavailable && strings.Contains(text, "NOT_ENOUGH_REPLICAS") && strings.Contains(text, "orders")
+	})
+
+	for range 20 {
+		r.mustPost("small", strings.Repeat("x", 500))
+	}
+	r.awaitHealth(http.StatusOK, `"kind":"journal","topic":"orders"`)
+	testutil.Eventually(t, "the other topic has its records", func() bool { return len(r.cluster.Records("small")[0]) == 20 })
+}

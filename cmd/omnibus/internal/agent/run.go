@@ -146,7 +146,7 @@ func (a *agent) run(ctx context.Context, config omnibus.Config) error {
 	a.service.SetProducer(producer)
 	a.service.Register(store.Rejections)
 	a.service.Watch(func() service.State {
-		return service.State{Producer: producer, Rejected: rejected.Total(), JournalErr: store.Err(), Refusals: a.journal.Refusals()}
+		return service.State{Producer: producer, Rejected: rejected.Total(), JournalErr: store.Err(), Refusals: store.Refusals()}
 	})
 	a.printAddresses()
 	a.serve(ctx, store, producer)

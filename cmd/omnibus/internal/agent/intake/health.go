@@ -2,6 +2,8 @@ package intake
 
 import (
 	"errors"
+	"maps"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -10,10 +12,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+	"github.com/omnibus-kafka/omnibus/internal/forwarder"
 	"github.com/omnibus-kafka/omnibus/internal/ratelog"
 )
 
-// journalFailure is the journal's last error.
+// journalFailure is an error of the journal.
 type journalFailure struct {
 	err   error
 	at    time.Time
@@ -27,7 +30,7 @@ const failureLifetime = 30 * time.Second
 // recordFailure records an error of the journal, and returns its rejection.
 func (s *Store) recordFailure(err error) error {
 	err = NoSpace.Errorf("%s", replaceFieldsWithFlags(err.Error()))
-	s.failure.Store(&journalFailure{err, time.Now(), s.producer.Stats().JournalBytes})
+	s.failure.Store(&journalFailure{err, time.Now(), s.journal.source.Log().Bytes()})
 	return err
 }
 
@@ -38,12 +41,49 @@ func replaceFieldsWithFlags(text string) string {
 
 var words cli.ErrorRewriter
 
-// Err returns why requests cannot be stored, or nil.
+// recordFull records that the journal has no room for a topic, and returns the rejection.
+func (s *Store) recordFull(topic string, err error) error {
+	err = TopicBlocked.Errorf("%s", replaceFieldsWithFlags(err.Error()))
+	s.fullTopics.Store(topic, &journalFailure{err, time.Now(), s.journal.source.Log().Bytes()})
+	return err
+}
+
+// Refusals returns the topics whose records are rejected for the time being, each with the cause.
+func (s *Store) Refusals() map[string]error {
+	refusals := make(map[string]error)
+	for topic, failure := range s.fullTopics.Range {
+		if failure := failure.(*journalFailure); time.Since(failure.at) < failureLifetime && !s.hasShrunkSince(failure) {
+			refusals[topic.(string)] = failure.err
+		} else {
+			s.fullTopics.CompareAndDelete(topic, failure)
+		}
+	}
+
+	maps.Copy(refusals, s.journal.source.Refusals())
+	return refusals
+}
+
+// hasShrunkSince reports whether the journal has freed more space after a failure than other topics take and free all the time.
+func (s *Store) hasShrunkSince(failure *journalFailure) bool {
+	return s.journal.source.Log().Bytes() < failure.bytes/8*7
+}
+
+// Err returns why no request can be stored, whatever its topic. Otherwise it returns nil.
 func (s *Store) Err() error {
-	if f := s.failure.Load(); f != nil && time.Since(f.at) < failureLifetime && s.producer.Stats().JournalBytes >= f.bytes {
+	if f := s.failure.Load(); f != nil && time.Since(f.at) < failureLifetime && s.journal.source.Log().Bytes() >= f.bytes {
 		return f.err
 	}
-	return s.journal.refusalOfAll(s.Topics.Allowed)
+
+	refusals := s.Refusals()
+	if len(refusals) == 0 || refusals[forwarder.AllTopics] != nil {
+		return refusals[forwarder.AllTopics]
+	}
+	for _, topic := range s.Topics.All() {
+		if refusals[topic.Name] == nil {
+			return nil
+		}
+	}
+	return refusals[slices.Min(slices.Collect(maps.Keys(refusals)))]
 }
 
 // newRejectionCounter returns the metric of CountRejection. Its series exist from the start, or the first rejection would be no increase.

@@ -14,6 +14,8 @@ type Reason struct {
 	Kafka  *kerr.Error
 	// REST is the error_code of REST Proxy, if that differs from the status.
 	REST int
+
+	ofTopic bool // tells TopicBlocked from NoSpace
 }
 
 // The reasons for a rejection. Clients retry those with status 503.
@@ -27,7 +29,7 @@ var (
 	Invalid         = Reason{Status: http.StatusUnprocessableEntity, Kafka: kerr.InvalidRecord}
 	InvalidTime     = Reason{Status: http.StatusUnprocessableEntity, Kafka: kerr.InvalidTimestamp}
 	NoSpace         = Reason{Status: http.StatusServiceUnavailable, Kafka: kerr.KafkaStorageError}
-	Unsendable      = Reason{Status: http.StatusServiceUnavailable, Kafka: kerr.KafkaStorageError}
+	TopicBlocked    = Reason{Status: http.StatusServiceUnavailable, Kafka: kerr.KafkaStorageError, ofTopic: true}
 	MetadataMissing = Reason{Status: http.StatusServiceUnavailable, Kafka: kerr.LeaderNotAvailable}
 )
 

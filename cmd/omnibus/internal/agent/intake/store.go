@@ -14,6 +14,7 @@ import (
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/internal/idempotence"
+	"github.com/omnibus-kafka/omnibus/internal/journalsource"
 )
 
 // Store adds requests to the journal of a producer.
@@ -25,12 +26,13 @@ type Store struct {
 	// Rejections is the metric of CountRejection.
 	Rejections *prometheus.CounterVec
 
-	producer *omnibus.Producer
-	journal  *Journal
-	buffered *semaphore.Weighted // bytes of bodies
-	decoding *semaphore.Weighted // workspaces
-	failure  atomic.Pointer[journalFailure]
-	warned   clientSet
+	producer   *omnibus.Producer
+	journal    *Journal
+	buffered   *semaphore.Weighted // bytes of bodies
+	decoding   *semaphore.Weighted // workspaces
+	failure    atomic.Pointer[journalFailure]
+	fullTopics sync.Map // the last *journalFailure of each topic that has found no room
+	warned     clientSet
 
 	mu     sync.Mutex
 	active map[string]*dedupEntry
@@ -144,17 +146,21 @@ func (s *Store) enqueue(topic *Topic, records []omnibus.Record, note omnibus.Jou
 		err = rejected.Err
 	}
 	_, isUnsendable := errors.AsType[*idempotence.QueryError](err)
+	_, isFull := errors.AsType[*journalsource.FullError](err)
 	switch {
 	case errors.Is(err, omnibus.ErrRecordTooLarge):
 		return stored, TooLarge.Errorf("%s", replaceFieldsWithFlags(err.Error()))
 	case errors.Is(err, omnibus.ErrInvalidRecord):
 		return stored, Invalid.Errorf("%s", replaceFieldsWithFlags(err.Error()))
 	case isUnsendable:
-		return stored, Unsendable.Errorf("%s", err)
+		return stored, TopicBlocked.Errorf("%s", err)
+	case isFull:
+		return stored, s.recordFull(topic.Name, err)
 	case err != nil:
 		return stored, s.recordFailure(err)
 	}
 	s.failure.Store(nil)
+	s.fullTopics.Delete(topic.Name)
 	return stored, nil
 }
 

@@ -2,7 +2,6 @@ package intake
 
 import (
 	"context"
-	"slices"
 	"sync"
 
 	"github.com/omnibus-kafka/omnibus"
@@ -23,12 +22,10 @@ func (j *Journal) Open() (forwarder.Source, error) {
 	source, err := j.Journal.Open()
 	if err == nil {
 		j.source = source.(*journalsource.Source)
+		j.source.RejectWhenFull() // a request that waits holds a workspace, which other topics need
 	}
 	return source, err
 }
-
-// Refusals returns the topics whose records are refused, each with the cause.
-func (j *Journal) Refusals() map[string]error { return j.source.Refusals() }
 
 // checkOnce asks the cluster about a topic before its first record is stored, so that not even that one is confirmed in vain. Without
 // an answer in time, the record is stored as in any outage.
@@ -43,14 +40,4 @@ func (j *Journal) checkOnce(topic string) {
 		defer cancel()
 		_ = j.source.CheckSupport(ctx, topic) // the journal keeps the answer
 	})
-}
-
-// refusalOfAll returns a cause if every allowed topic is refused, or else nil.
-func (j *Journal) refusalOfAll(allowed Allowlist) error {
-	names := allowed.names()
-	isAccepted := func(topic string) bool { return j.source.Refusal(topic) == nil }
-	if len(names) == 0 || slices.ContainsFunc(names, isAccepted) {
-		return j.source.Refusal(forwarder.AllTopics)
-	}
-	return j.source.Refusal(names[0])
 }

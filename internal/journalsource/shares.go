@@ -1,0 +1,34 @@
+package journalsource
+
+import "time"
+
+// countPause is the least time between two counts, so that each of them has several writes to read.
+const countPause = 20 * time.Millisecond
+
+// countLoop keeps the journal's counts of its topics up to date, until the forwarder has ended.
+func (s *Source) countLoop() {
+	for {
+		select {
+		case <-s.log.CountsWanted():
+		case <-s.spaceFreed.next(): // a compacted segment is a new one
+		case <-s.forwarder.Done():
+			return
+		}
+
+		counted, _ := s.log.CountTopics() // the forwarder reads the same records, and reports the error
+		if !counted {
+			continue
+		}
+		s.sharesCounted.broadcast()
+
+		select {
+		case <-time.After(countPause):
+		case <-s.forwarder.Done():
+			return
+		}
+	}
+}
+
+// RejectWhenFull makes Append fail at once if the journal has no room. It must be called before Start. It is for callers that would
+// keep others from appending while they wait.
+func (s *Source) RejectWhenFull() { s.rejectsWhenFull = true }

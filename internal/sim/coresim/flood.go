@@ -1,0 +1,69 @@
+package coresim
+
+import (
+	"errors"
+
+	"github.com/omnibus-kafka/omnibus/internal/accumulator"
+	"github.com/omnibus-kafka/omnibus/internal/sim/check"
+	"github.com/omnibus-kafka/omnibus/internal/sim/fault"
+	"github.com/omnibus-kafka/omnibus/internal/sim/simgen"
+)
+
+const (
+	// floodsOf100 is the share of schedules in which a topic is flooded, among those with a small buffer. A flood takes as long as
+	// the rest of a schedule.
+	floodsOf100 = 10
+	// floodBufferBytesMax is the largest buffer that is flooded.
+	floodBufferBytesMax = 256 << 10
+	// floodPayload is small enough for every request.
+	floodPayload = 1500
+)
+
+// scheduleFlood makes some schedules fill the buffer with one topic's records. The flood comes with a fault, if there is one, so that
+// these records are stuck.
+func (s *schedule) scheduleFlood(plan fault.Plan) {
+	d := simgen.NewRand(s.setup.Seed, simgen.ForFlood)
+	if len(s.setup.Topics) < 2 || s.setup.Client.BufferBytes > floodBufferBytesMax || !d.Percent(floodsOf100) {
+		return
+	}
+
+	at := d.DurationUpTo(simgen.FaultsEnd)
+	if len(plan) > 0 {
+		at = plan[d.IntN(len(plan))].StartTime()
+	}
+	flooded := d.IntN(len(s.setup.Topics))
+	s.After(at, func() { s.flood(flooded, d) })
+}
+
+// flood produces to one topic until it is refused. Another topic must then still have room.
+func (s *schedule) flood(flooded int, d simgen.Rand) {
+	for _, t := range s.client.topics {
+		if len(t.acc.Partitions()) == 0 || s.doing.closed {
+			return
+		}
+	}
+
+	othersWait := false
+	for i, t := range s.client.topics {
+		othersWait = othersWait || (i != flooded && t.hasPendingRecords())
+	}
+
+	for s.client.appendErr = nil; s.client.appendErr == nil; {
+		s.produce(&record{topic: flooded, partition: d.Int32N(60), payload: floodPayload})
+	}
+
+	other := (flooded + 1) % len(s.client.topics)
+	s.produce(&record{topic: other, partition: d.Int32N(60)})
+	if err := s.client.appendErr; !othersWait && errors.Is(err, accumulator.ErrFull) {
+		s.ReportViolation("the records of topic %d have taken the room of topic %d: %v", flooded, other, err)
+	}
+}
+
+func (t *topic) hasPendingRecords() bool {
+	for _, outcome := range t.outcomes {
+		if outcome.state == check.Open {
+			return true
+		}
+	}
+	return false
+}
