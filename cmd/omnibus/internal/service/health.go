@@ -56,7 +56,7 @@ type LostBytes struct {
 // lossesMax limits Health.Losses.
 const lossesMax = 100
 
-// OnDataLost is the producer's Trace.DataLost. The producer's own count restarts with each session of a journal.
+// OnDataLost is the producer's Trace.DataLost.
 func (s *Service) OnDataLost(loss omnibus.DataLoss) {
 	s.addLoss(Loss{At: time.Now(), LostOffsets: new(LostOffsets(loss))})
 }
