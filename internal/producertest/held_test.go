@@ -157,7 +157,7 @@ func TestTheBufferLimitsTheTopicsWithHeldRecords(t *testing.T) {
 		for i := range 100 {
 			_, _ = r.producer.TryEnqueue(r.Context(), omnibus.Record{Topic: fmt.Sprint("t", i)})
 		}
-		if s := r.producer.Stats(); s.Accepted < 16 || s.Accepted > 32 {
+		if s := r.producer.Stats(); s.Accepted < 16 || s.Accepted > 36 { // the shared half and the spare share
 			t.Errorf("%d topics have held records", s.Accepted)
 		}
 	})

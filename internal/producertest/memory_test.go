@@ -24,6 +24,7 @@ func (idleInterceptor) After(any, omnibus.Ack, error)                           
 
 func TestBuffer_ChargesWhatIsKeptForEachRecord(t *testing.T) {
 	const bufferBytes = 1 << 20
+	const topicBytes = bufferBytes - bufferBytes/16 // without the spare share
 	var sum atomic.Int64
 	shared := func(omnibus.Ack, error) {}
 	for name, c := range map[string]struct {
@@ -58,7 +59,7 @@ func TestBuffer_ChargesWhatIsKeptForEachRecord(t *testing.T) {
 						r.Fatal(err)
 					}
 				}
-				if each := bufferBytes / accepted; each < c.least || each > c.most {
+				if each := topicBytes / accepted; each < c.least || each > c.most {
 					r.Errorf("%d records fit, %d bytes each; want %d to %d", accepted, each, c.least, c.most)
 				}
 				r.flush()
