@@ -118,15 +118,11 @@ func TestAgent_RejectsWhileTheJournalIsFull(t *testing.T) {
 	if err := r.produce(c, full)[0]; err != kerr.KafkaStorageError {
 		t.Errorf("got %v", err)
 	}
-	if status, health := r.do(http.MethodGet, r.http+"/health", nil); status != 503 {
-		t.Errorf("health: %d %s", status, health)
-	}
+	r.awaitHealth(http.StatusOK, `"kind":"journal","topic":"orders"`)
+
 	r.cluster.StartBroker(0)
-	testutil.Eventually(t, "the agent is healthy", func() bool {
-		status, _ := r.do(http.MethodGet, r.http+"/health", nil)
-		return status == http.StatusOK
-	})
 	testutil.Eventually(t, "the retry succeeds", func() bool { return r.produce(c, full)[0] == nil })
+	r.awaitHealth(http.StatusOK, `"status":"ok"`)
 	r.wantValues("orders", append(stored, value)...)
 }
 

@@ -72,3 +72,15 @@ func TestAgent_AStuckTopicLeavesTheOthersRoom(t *testing.T) {
 	r.awaitHealth(http.StatusOK, `"kind":"journal","topic":"orders"`)
 	testutil.Eventually(t, "the other topic has its records", func() bool { return len(r.cluster.Records("small")[0]) == 20 })
 }
+
+func TestAgent_FailsItsHealthWhenNoTopicHasRoom(t *testing.T) {
+	t.Parallel()
+	r := &rig{T: t, cluster: kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("orders", 1)), dir: t.TempDir()}
+	r.cluster.Fail(kafkatest.Produce, kerr.NotEnoughReplicas.Code, kafkatest.Always)
+	r.start("--bytes-max", "1048576")
+
+	for status := http.StatusOK; status == http.StatusOK; {
+		status, _ = r.post("orders", strings.Repeat("x", 100_000))
+	}
+	r.awaitHealth(http.StatusServiceUnavailable, "--bytes-max")
+}
