@@ -31,6 +31,7 @@ type client struct {
 
 func newClient(d simgen.Rand, bufferBytes int64) client {
 	pool := bufferpool.New(bufferBytes, bufferpool.Hooks{Poison: true})
+	pool.SetAccounts([]int32{bufferpool.Spare}) // as a pipeline begins
 	return client{
 		rng: d, pool: pool, acc: accumulator.New(pool, callbacks.New(callbacks.Config{QueuePendingMax: 1})),
 		leaderless: &accumulator.Leader{Account: pool.Account(bufferpool.NoLeader)},
