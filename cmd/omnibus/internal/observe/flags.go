@@ -11,14 +11,20 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/internal/syserr"
 )
 
 // Flags holds --metrics and --live. Each is a port of this machine or host:port. Empty means that the page is not served.
-type Flags struct{ Metrics, Live string }
+type Flags struct {
+	Metrics, Live string
+
+	command *pflag.FlagSet // all flags of a command with a live page, or nil
+}
 
 // AddTo registers both flags, for a command with a producer.
 func (f *Flags) AddTo(flags *pflag.FlagSet) {
+	f.command = flags
 	f.AddMetricsTo(flags)
 	flags.StringVar(&f.Live, "live", "", "serve a live web page of the producer at this `address`; --metrics may use the same address")
 }
@@ -55,7 +61,16 @@ func (f *Flags) Listen(stderr io.Writer) (*Server, error) {
 		fmt.Fprintf(stderr, "omnibus: the live page is at http://%s/\n", forLive.Addr())
 	}
 	host, _, _ := net.SplitHostPort(f.Live)
-	return serve(forMetrics, forLive, host), nil
+	return serve(forMetrics, forLive, host, f.errorRewriter()), nil
+}
+
+// errorRewriter returns the function that puts the command's names into the errors on the live page.
+func (f *Flags) errorRewriter() func(string) string {
+	rewrite := new(cli.ErrorRewriter).Rewrite
+	if f.command == nil || f.command.Lookup("bytes-max") == nil {
+		return rewrite
+	}
+	return func(text string) string { return strings.ReplaceAll(rewrite(text), "BytesMax", "--bytes-max") }
 }
 
 // liveSharesMetricsAddress reports whether --live is the address of --metrics, perhaps written in another way.

@@ -16,7 +16,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/omnibus-kafka/omnibus"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/live"
 	"github.com/omnibus-kafka/omnibus/metrics"
 )
@@ -41,6 +40,7 @@ type Server struct {
 	measured     atomic.Pointer[omnibus.Producer]
 	current      atomic.Pointer[func() *omnibus.Producer] // of the live page
 	allowedHosts []string                                 // host names accepted for the live page, in addition to the loopback's
+	rewrite      func(string) string                      // for the errors on the live page
 
 	page struct {
 		sync.Mutex
@@ -56,8 +56,8 @@ type Server struct {
 
 // serve starts serving on both listeners. They may be the same, or nil. host is the user's name for the host of the live
 // page, or "".
-func serve(forMetrics, forLive net.Listener, host string) *Server {
-	s := &Server{registry: prometheus.NewRegistry()}
+func serve(forMetrics, forLive net.Listener, host string, rewrite func(string) string) *Server {
+	s := &Server{registry: prometheus.NewRegistry(), rewrite: rewrite}
 	s.registry.MustRegister(producerCollector{s}, collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	ctx, end := context.WithCancel(context.Background())
@@ -191,7 +191,7 @@ func (s *Server) serveLive(w http.ResponseWriter, r *http.Request) {
 	}
 	s.page.Lock()
 	if s.page.producer != p {
-		s.page.producer, s.page.Handler = p, live.Handler(p, live.Hosts(s.allowedHosts...), live.RewriteErrors(new(cli.ErrorRewriter).Rewrite))
+		s.page.producer, s.page.Handler = p, live.Handler(p, live.Hosts(s.allowedHosts...), live.RewriteErrors(s.rewrite))
 	}
 	page := s.page.Handler
 	s.page.Unlock()
