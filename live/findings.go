@@ -2,6 +2,7 @@ package live
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus"
@@ -28,11 +29,15 @@ func (w *monitor) findings(s *pageState, stats omnibus.Stats, snapshot omnibus.S
 		list = append(list, finding{Kind: "unconfirmed"})
 	}
 	list = append(list, doubtFindings(stats.JournalWaits)...)
+	if w.full.trouble != "" {
+		list = append(list, finding{Kind: "journal", Reason: "full", Records: stats.JournalRecords, Error: truncate(w.full.trouble)})
+	}
+	overQuota := stats.Throttled > then.stats.Throttled
 	brokers := brokerFindings(s.Brokers)
 	list = append(list, brokers...)
 	list = append(list, partitionFindings(snapshot.Partitions)...)
 	if len(brokers) == 0 {
-		list = append(list, w.delayedPartitionFindings(s, snapshot.Partitions)...)
+		list = append(list, w.delayedPartitionFindings(s, snapshot.Partitions, overQuota)...)
 	}
 	list = append(list, topicFindings(snapshot.TopicWaits)...)
 	if stats.Blocked > 0 {
@@ -45,10 +50,10 @@ func (w *monitor) findings(s *pageState, stats omnibus.Stats, snapshot omnibus.S
 		list = append(list, finding{Kind: "callbacks", Records: pending})
 	}
 	if err := w.cluster.err(stats.LastAnswer); err != nil {
-		list = append(list, finding{Kind: "no cluster", Error: errorText(err)})
+		list = append(list, finding{Kind: "no cluster", Reason: loginReason(err.Error()), Error: errorText(err)})
 	}
 	if stats.JournalTrouble != "" {
-		list = append(list, finding{Kind: "journal", Records: stats.JournalRecords, Error: truncate(stats.JournalTrouble)})
+		list = append(list, journalFinding(stats))
 	}
 	if stats.DataLosses > 0 && stats.DataLosses == then.stats.DataLosses {
 		list = append(list, finding{Kind: "data lost"}) // some time ago, but still important
@@ -57,6 +62,25 @@ func (w *monitor) findings(s *pageState, stats omnibus.Stats, snapshot omnibus.S
 		return append(list, slowBatchFindings(s, w.traced.linger)...)
 	}
 	return list
+}
+
+// loginReason returns the reason "login" if an error means that a broker has responded, and rejected the credentials.
+func loginReason(trouble string) string {
+	if strings.Contains(trouble, "SASL_AUTHENTICATION_FAILED") {
+		return "login"
+	}
+	return ""
+}
+
+// journalFinding returns a finding about records that an error keeps in the journal. It has the first of the topics that wait.
+func journalFinding(stats omnibus.Stats) finding {
+	f := finding{Kind: "journal", Records: stats.JournalRecords, Error: truncate(stats.JournalTrouble)}
+	if waits := stats.JournalWaits; len(waits) > 0 {
+		f.Topic = waits[0].Topic
+		f.Topics = len(waits)
+		f.Error = truncate(waits[0].Trouble)
+	}
+	return f
 }
 
 // doubtFindings returns one finding for the topics in doubt, however many there are.
@@ -98,12 +122,13 @@ func brokerFindings(brokers []brokerState) []finding {
 			continue
 		case b.State != "connected":
 			f.Kind = "unreachable"
+			f.Reason = loginReason(b.Error)
 		case b.Throttled > 0:
 			f.Kind, f.ForMillis = "throttled", b.Throttled
 		default:
 			f.Kind, f.ForMillis = "silent", b.Silent
 		}
-		if i := slices.IndexFunc(list, func(other finding) bool { return other.Kind == f.Kind }); i >= 0 {
+		if i := slices.IndexFunc(list, func(other finding) bool { return other.Kind == f.Kind && other.Reason == f.Reason }); i >= 0 {
 			list[i].Brokers++
 			list[i].Partitions += f.Partitions
 			list[i].ForMillis = max(list[i].ForMillis, f.ForMillis)
@@ -160,8 +185,11 @@ func memoryFinding(s *pageState) finding {
 }
 
 // delayedPartitionFindings counts partitions whose records have waited for long although all brokers respond.
-func (w *monitor) delayedPartitionFindings(s *pageState, all []omnibus.PartitionSnapshot) []finding {
+func (w *monitor) delayedPartitionFindings(s *pageState, all []omnibus.PartitionSnapshot, overQuota bool) []finding {
 	f := finding{Kind: "late", ForMillis: s.Stages.InFlight.Millis}
+	if overQuota { // between two pauses
+		f.Reason = "quota"
+	}
 	for i := range all {
 		p := &all[i]
 		if p.Age > w.traced.linger+lateAfter && (p.Wait == "" || p.Wait == "request" || p.Wait == "answer") {

@@ -335,3 +335,27 @@ func TestAnAnswerAfterTheSnapshotMakesNoNegativeSilence(t *testing.T) {
 		}
 	})
 }
+
+func TestSlowestBatches_CoverAWholeMinute(t *testing.T) {
+	ended := time.Unix(9, 0) // late in its bucket
+	var s slowestBatches
+	s.add(ended, time.Second, 1, slowBatch{})
+	for after, want := range map[time.Duration]int{59 * time.Second: 1, 61 * time.Second: 0} {
+		if got := len(s.list(ended.Add(after))); got != want {
+			t.Errorf("%d batches after %v, want %d", got, after, want)
+		}
+	}
+}
+
+func TestFindings_BlameTheQuotaBetweenItsPauses(t *testing.T) {
+	inBubble(t, 1, omnibus.Config{}, func(r *rig) {
+		w := startMonitor(r.producer, 0, strings.Clone)
+		defer w.stop()
+		stats := r.producer.Stats()
+		stats.Throttled = time.Second
+		snapshot := omnibus.Snapshot{At: time.Now(), Partitions: []omnibus.PartitionSnapshot{{Age: time.Minute, Wait: "request"}}}
+		if list := w.findings(&pageState{}, stats, snapshot); len(list) != 1 || list[0].Reason != "quota" {
+			t.Errorf("got %+v", list)
+		}
+	})
+}

@@ -11,9 +11,9 @@ import (
 
 const (
 	// slowestMax is the number of slowest batches of the last minute that are shown. The minute is divided into buckets, so that
-	// the oldest bucket can be dropped.
+	// the oldest bucket can be dropped. It begins and ends within a bucket, so there is one more.
 	slowestMax         = 8
-	slowestBucketCount = 6
+	slowestBucketCount = int64(historyWindow/slowestBucketWidth) + 1
 	slowestBucketWidth = 10 * time.Second
 
 	// eventsMax is the number of events that are kept. If an event repeats within eventRepeatWindow, it is counted instead of listed
@@ -35,6 +35,7 @@ type slowestBucket struct {
 }
 
 type slowEntry struct {
+	ended   time.Time
 	age     time.Duration
 	request int // number of the request whose response was the outcome
 	batch   slowBatch
@@ -73,17 +74,16 @@ func (s *slowestBatches) add(now time.Time, age time.Duration, request int, b sl
 	case len(part.list) == slowestMax:
 		part.list = part.list[:slowestMax-1]
 	}
-	part.list = append(part.list, slowEntry{age, request, b})
+	part.list = append(part.list, slowEntry{now, age, request, b})
 	slices.SortStableFunc(part.list, func(a, b slowEntry) int { return cmp.Compare(b.age, a.age) })
 }
 
 func (s *slowestBatches) list(now time.Time) []slowBatch {
 	var all []slowEntry
 	for _, part := range s.buckets {
-		if part.number > bucketNumber(now)-slowestBucketCount {
-			all = append(all, part.list...)
-		}
+		all = append(all, part.list...)
 	}
+	all = slices.DeleteFunc(all, func(e slowEntry) bool { return now.Sub(e.ended) > historyWindow })
 	slices.SortStableFunc(all, func(a, b slowEntry) int { return cmp.Compare(b.age, a.age) })
 	list := make([]slowBatch, 0, slowestMax)
 	for _, one := range all[:min(len(all), slowestMax)] {

@@ -13,8 +13,8 @@ const (
 	// Rates are calculated over rateWindow, distributions of times over latencyWindow.
 	rateWindow    = 2 * time.Second
 	latencyWindow = 10 * time.Second
-	// historyMax is the number of seconds in the page's history.
-	historyMax = 60
+	// historyWindow is the time that the charts and the slowest batches cover.
+	historyWindow = time.Minute
 )
 
 // monitor has the history of a producer since the first request. The send loop fills the field traced. Only one request at a time uses
@@ -24,6 +24,7 @@ type monitor struct {
 	traced  *traceStats
 	stop    func()
 	samples []statsSample // about a second apart, oldest first
+	began   time.Time
 	last    time.Time
 
 	history []historyPoint
@@ -36,6 +37,7 @@ type monitor struct {
 	noAcks  bool                // brokers do not acknowledge records
 	rewrite func(string) string // see RewriteErrors
 	cluster clusterCheck
+	full    fullJournal
 }
 
 // statsSample has the counters at a point in time.
@@ -46,7 +48,7 @@ type statsSample struct {
 
 func startMonitor(p *omnibus.Producer, linger time.Duration, rewrite func(string) string) *monitor {
 	now := time.Now()
-	w := &monitor{traced: newTraceStats(linger), last: now, filling: 1, shown: make(map[broker.TopicPartition]bool)}
+	w := &monitor{traced: newTraceStats(linger), began: now, last: now, filling: 1, shown: make(map[broker.TopicPartition]bool)}
 	w.samples = []statsSample{{now, p.Stats()}}
 	w.noAcks, w.rewrite = p.Config().Acks == omnibus.AcksNone, rewrite
 	w.journal = p.Config().Journal != nil
@@ -81,13 +83,15 @@ func (w *monitor) buildState(stats omnibus.Stats, snapshot omnibus.Snapshot, clo
 	if queueTime, filled := w.traced.updateRates(now.at, max(now.at.Sub(w.last), time.Millisecond)); queueTime > 0 {
 		w.filling += (float64(filled)/float64(queueTime) - w.filling) / 4
 	}
-	s := &pageState{At: now.at, Closed: closed, Memory: memoryStats{Bytes: stats.BufferBytes, Used: stats.BufferUsedBytes, Callers: stats.Blocked}}
+	s := &pageState{At: now.at, Since: w.began, Closed: closed, Memory: memoryStats{Bytes: stats.BufferBytes, Used: stats.BufferUsedBytes, Callers: stats.Blocked}}
 	s.Flow = w.computeThroughput(now)
 	s.Batches = w.computeBatchStats(now)
 	s.Brokers = w.brokerStates(now, snapshot)
 	s.Stages = w.computeStageStats(now, snapshot, s.Brokers)
 	if w.journal {
-		s.Stages.Journal = &journalStage{Records: stats.JournalRecords, Bytes: stats.JournalBytes, Held: stats.JournalTrouble != ""}
+		w.full.update(stats)
+		held := stats.JournalTrouble != "" || w.full.trouble != ""
+		s.Stages.Journal = &journalStage{Records: stats.JournalRecords, Bytes: stats.JournalBytes, Held: held}
 	}
 	s.Partitions = w.summarizePartitions(snapshot)
 	w.traced.mu.Lock()
@@ -122,10 +126,11 @@ func (w *monitor) addSample(now statsSample) {
 		return
 	}
 	w.history = append(w.history, historyPoint{
+		At:      now.at,
 		Records: float64(now.stats.Acked-newest.stats.Acked) / span.Seconds(),
 		P99:     millis(now.stats.AckLatency.Since(newest.stats.AckLatency).Quantile(.99)),
 	})
-	w.history = w.history[max(len(w.history)-historyMax, 0):]
+	w.history = slices.DeleteFunc(w.history, func(p historyPoint) bool { return now.at.Sub(p.At) >= historyWindow })
 	w.samples = append(w.samples, now)
 	for len(w.samples) > 2 && now.at.Sub(w.samples[1].at) >= latencyWindow {
 		w.samples = w.samples[1:]

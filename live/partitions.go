@@ -6,8 +6,6 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus"
@@ -19,9 +17,8 @@ const (
 	// rates of all partitions are shown in groupsMax groups.
 	namedMax  = 8
 	groupsMax = 96
-	// shownFor is how long the busiest partitions stay the same. foundMax limits the result of a search.
+	// shownFor is how long the busiest partitions stay the same.
 	shownFor = 10 * time.Second
-	foundMax = 200
 	// lateAfter is the time after linger.ms from which on a batch without an outcome counts as delayed.
 	lateAfter = time.Second
 )
@@ -82,27 +79,6 @@ func (w *monitor) summarizePartitions(snapshot omnibus.Snapshot) partitionSummar
 	all.Strip = groupPartitions(w.rows)
 	all.Troubled, all.Busiest = w.selectListedPartitions(w.rows, snapshot.At)
 	return all
-}
-
-// findPartitions returns the partitions of the last sample that match: a number, a part of a topic's name, or both as topic/number.
-func (w *monitor) findPartitions(text string) foundPartitions {
-	topic, number, both := strings.Cut(strings.TrimSpace(text), "/")
-	if _, err := strconv.Atoi(topic); err == nil && !both {
-		topic, number = "", topic
-	}
-	found := foundPartitions{Partitions: []partitionState{}}
-	w.traced.mu.Lock()
-	defer w.traced.mu.Unlock()
-	for i := range w.rows {
-		r := &w.rows[i]
-		if !strings.Contains(r.at.Topic, topic) || number != "" && number != strconv.Itoa(int(r.at.Partition)) {
-			continue
-		}
-		if found.Total++; found.Total <= foundMax {
-			found.Partitions = append(found.Partitions, r.state(w.rewrite))
-		}
-	}
-	return found
 }
 
 // partitionRows returns the partitions, sorted by name.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/broker"
 )
 
 func TestPartitions_AreFoundByNumberAndTopic(t *testing.T) {
@@ -14,7 +15,10 @@ func TestPartitions_AreFoundByNumberAndTopic(t *testing.T) {
 			r.enqueue(partition, 1)
 		}
 		time.Sleep(time.Second)
-		for text, want := range map[string]int{"13": 1, "ord/13": 1, "orders/": 250, "rde": 250, "clicks/13": 0, "250": 0} {
+		for text, want := range map[string]int{
+			"13": 1, "ord/13": 1, "orders/": 250, "rde": 250, "clicks/13": 0, "250": 0,
+			"orders-13": 1, "clicks-13": 0, "orders-x": 0,
+		} {
 			found := get[foundPartitions](r, "partitions?find="+text)
 			if found.Total != want || len(found.Partitions) != min(want, foundMax) || want == 1 && found.Partitions[0].Partition != 13 {
 				t.Errorf("%s: got %d, of which %d are listed", text, found.Total, len(found.Partitions))
@@ -40,4 +44,15 @@ func TestBusiestPartitions_StayLongEnoughToBeRead(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestPartitions_ADashMayBelongToTheTopic(t *testing.T) {
+	at := broker.TopicPartition{Topic: "eu-orders-2", Partition: 13}
+	for text, want := range map[string]bool{
+		"eu-orders": true, "orders-2": true, "orders-2-13": true, "orders-2/13": true, "orders-2-1": false, "orders-3": false, "2": false,
+	} {
+		if got := partitionMatcher(text)(at); got != want {
+			t.Errorf("%s: got %v", text, got)
+		}
+	}
 }

@@ -92,7 +92,7 @@ func TestThePageIsSmallAndWhole(t *testing.T) {
 		size += w.Body.Len()
 		return nil
 	})
-	if err != nil || size > 65_000 || size < 10_000 {
+	if err != nil || size > 70_000 || size < 10_000 {
 		t.Errorf("%d bytes, %v", size, err)
 	}
 }

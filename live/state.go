@@ -6,6 +6,8 @@ import "time"
 // Rates are averages of the last seconds, distributions cover the last ten.
 type pageState struct {
 	At time.Time `json:"at"`
+	// Since is when the observation began. Events, history and rates know nothing of the time before.
+	Since time.Time `json:"since"`
 	// NextMillis is how long the sample is used. Earlier requests get the same one.
 	NextMillis int64            `json:"next_ms"`
 	Closed     bool             `json:"closed"`
@@ -62,7 +64,7 @@ type stageSummary struct {
 type stageStats struct {
 	Records int64   `json:"records"`
 	Millis  float64 `json:"ms"`
-	// Oldest is the age of the oldest batch in the stage.
+	// Oldest is the age of the oldest batch in the stage, or the longest wait of a caller.
 	Oldest float64 `json:"oldest_ms,omitempty"`
 	// Held is set if records stay in the stage for too long.
 	Held bool `json:"held"`
@@ -72,7 +74,7 @@ type stageStats struct {
 type journalStage struct {
 	Records int64 `json:"records"`
 	Bytes   int64 `json:"bytes"`
-	Held    bool  `json:"held"` // an error keeps records in the journal
+	Held    bool  `json:"held"` // an error keeps records in the journal, or it is full
 }
 
 // batchStats has the average size of batches, and the reasons why they were sent, with the share of each.
@@ -181,8 +183,9 @@ type event struct {
 
 // historyPoint has the values for one second of the history.
 type historyPoint struct {
-	Records float64 `json:"records_per_s"`
-	P99     float64 `json:"p99_ms"`
+	At      time.Time `json:"at"` // the end of the second
+	Records float64   `json:"records_per_s"`
+	P99     float64   `json:"p99_ms"`
 }
 
 type setting struct {

@@ -15,7 +15,7 @@ const (
 	pollIntervalMax = 2 * time.Second
 	pollCostFactor  = 50
 	// stateIdleTimeout is the time without a request after which the trace is detached. If the page is reloaded within that time, it
-	// still has the last minute.
+	// still has the last minute. A page that is paused or hidden keeps asking.
 	stateIdleTimeout = 10 * time.Second
 )
 

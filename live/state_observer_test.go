@@ -190,3 +190,23 @@ func goroutinesInBubbles() int {
 	stacks := make([]byte, 1<<20)
 	return bytes.Count(stacks[:runtime.Stack(stacks, true)], []byte("synctest bubble"))
 }
+
+func TestState_SaysSinceWhenItWatchesAndKeepsAMinute(t *testing.T) {
+	inBubble(t, 1, omnibus.Config{}, func(r *rig) {
+		began := time.Now()
+		s := get[pageState](r, "state")
+		for range 40 {
+			time.Sleep(3 * time.Second)
+			s = get[pageState](r, "state")
+		}
+		if !s.Since.Equal(began) || len(s.History) != 20 {
+			t.Errorf("%d points since %v, want 20 since %v", len(s.History), s.Since, began)
+		}
+
+		time.Sleep(2 * stateIdleTimeout)
+		began = time.Now()
+		if s := get[pageState](r, "state"); !s.Since.Equal(began) {
+			t.Errorf("since %v, but nobody watched until %v", s.Since, began)
+		}
+	})
+}

@@ -3,7 +3,7 @@
 import { each, el, say } from './draw.js';
 import * as panels from './panels.js';
 import { sentence, tell } from './sentence.js';
-import { clock, explain, speak, spoken, word } from './words.js';
+import { clock, speak, spoken, word } from './words.js';
 
 /**
  * @typedef {import('./state').State} State
@@ -34,6 +34,8 @@ let announced = '';
 const patience = 3000;
 /** The pause after a request without an answer. */
 const retry = 2000;
+/** The pause between requests whose answers nobody sees. */
+const unseenInterval = 1000;
 
 // It outlives the panels, so that a search survives a change of the language.
 const search = /** @type {HTMLInputElement} */ (el('input', { type: 'search', id: 'find', spellcheck: 'false' }));
@@ -61,7 +63,8 @@ function show() {
   const gone = !paused && (missing === 'lost' || missing === 'nobody') ? missing : undefined;
   const findings = gone ? [] : (state?.findings ?? []);
   const says = gone ? word(gone) : state ? sentence(state) : '…';
-  const mood = gone ? 'held' : stale || !state ? 'still' : findings.length > 0 ? 'held' : 'well';
+  const troubled = findings.some((f) => f.kind !== 'slow'); // slow batches are over
+  const mood = gone ? 'held' : stale || !state ? 'still' : troubled ? 'held' : 'well';
   const client = state?.settings.find((p) => p.name === 'client.id')?.value ?? 'omnibus';
   const name = client === 'omnibus' ? client : `omnibus · ${client}`;
   document.body.className = stale ? `${mood} stale` : mood;
@@ -71,7 +74,7 @@ function show() {
   say(byId('pause'), word(paused ? 'resume' : 'pause'));
   byId('stale').hidden = !stale || !state;
   if (state) say(byId('stale'), word(paused ? 'paused' : 'stale', { n: clock(state.at, true) }));
-  showFindings(findings);
+  if (state) showFindings(findings, state);
   if (state) for (const panel of shown) panel.show(state);
   // Who listens instead of looking hears what is new, not each figure.
   const kinds = [spoken(), gone, !state, ...findings.map(kind)].join();
@@ -85,23 +88,23 @@ const kind = (f) => `${spoken()} ${f.kind} ${f.broker} ${f.reason}`;
 /**
  * Lists the findings. Each error is shown once.
  * @param {Finding[]} findings
+ * @param {State} s
  */
-function showFindings(findings) {
+function showFindings(findings, s) {
   const cause = findings.find((f) => f.error);
-  const items = findings.map((f) => ({ f, own: f === cause || Boolean(f.error && !effects.has(f.kind) && f.error !== cause?.error) }));
+  const items = findings.map((f) => {
+    const own = f === cause || (!effects.has(f.kind) && f.error !== cause?.error);
+    return { f, told: tell(f, s), error: own ? f.error : undefined };
+  });
   each(byId('findings'), items, ({ f }) => kind(f), () => {
-    const [what, means, why, error] = [el('b'), el('span'), el('span.why'), el('code')];
-    const original = spoken() === 'zh' ? el('details', null, el('summary', null, word('original')), error) : error;
+    const [what, means, note] = [el('b'), el('span'), panels.errorNote()];
     /** @param {typeof items[0]} item */
-    const update = ({ f, own }) => {
-      const told = tell(f, Boolean(state?.stages.journal));
+    const update = ({ told, error }) => {
       say(what, told.says);
       say(means, told.means ?? '');
-      say(why, (own && explain(f.error)) || '');
-      say(error, f.error ?? '');
-      original.hidden = !own;
+      note.show(error);
     };
-    return { element: el('li', null, what, means, why, original), show: update };
+    return { element: el('li', null, what, means, note.element), show: update };
   });
 }
 
@@ -169,6 +172,12 @@ function ask(request, take) {
   look();
 }
 
+/** Asks for the state also while nobody sees it, or the application would forget the events and the history. */
+async function keepWatched() {
+  if (paused || document.hidden) await get('state');
+  setTimeout(keepWatched, unseenInterval);
+}
+
 /**
  * Stores the chosen language, if there is one, and returns the stored one.
  * @param {string} [chosen]
@@ -199,6 +208,7 @@ search.addEventListener('input', () => {
 speak((storedLanguage() ?? navigator.language).toLowerCase().startsWith('zh') ? 'zh' : 'en');
 build();
 ask(getState, takeState);
+keepWatched();
 ask(() => get('advice'), (answer) => {
   advised = answer ?? null;
   adviser.show(advised);

@@ -1,7 +1,8 @@
 // The parts of the page. Each is made once, and shows one state after another.
 
+import { explain } from './causes.js';
 import { each, el, say } from './draw.js';
-import { bytes, clock, explain, number, percent, spoken, time, word } from './words.js';
+import { bytes, clock, number, percent, period, spoken, time, word } from './words.js';
 
 /**
  * @typedef {import('./state').State} State
@@ -33,6 +34,21 @@ function table(name, columns) {
   return { body, scrolls };
 }
 
+/** An error. In Chinese it is explained, and its English text is folded away. */
+export function errorNote() {
+  const [why, text] = [el('span.why'), el('code')];
+  const original = spoken() === 'zh' ? el('details', null, el('summary', null, word('original')), text) : text;
+  const element = el('div.error', null, why, original);
+  /** @param {string | undefined} error */
+  const show = (error) => {
+    element.hidden = !error;
+    say(why, explain(error) ?? '');
+    say(text, error ?? '');
+    text.title = error ?? '';
+  };
+  return { element, show };
+}
+
 /** A bar of the times that a batch takes, one after another. */
 function timeBar() {
   const parts = ['filling', 'ready', 'retries', 'on_the_way'].map((name) => /** @type {const} */ ([name, el(`i.${name}`)]));
@@ -58,6 +74,15 @@ function timeBar() {
  */
 const stay = (s) => (s.held ? word('since', { n: time(s.oldest_ms ?? 0) }) : time(s.ms));
 
+/**
+ * How long the callers that wait for memory have waited; if none does, how long a call waits on average.
+ * @param {import('./state').Stage} s
+ */
+function blocked(s) {
+  if (s.held) return s.oldest_ms ? word('longest', { n: time(s.oldest_ms) }) : '';
+  return s.ms > 0 ? time(s.ms) : '';
+}
+
 /** @param {number | undefined} n */
 const records = (n) => word(n === 1 ? 'record' : 'records');
 
@@ -79,7 +104,7 @@ export function way() {
     /** @type {Record<string, [string, string, string]>} */
     const figures = {
       journal: [number(journal?.records ?? 0), records(journal?.records), word('onDisk', { n: bytes(journal?.bytes ?? 0) })],
-      memory: [number(memory.records), word(memory.records === 1 ? 'caller' : 'callers'), [memory.ms > 0 && time(memory.ms), full].filter(Boolean).join(' · ')],
+      memory: [number(memory.records), word(memory.records === 1 ? 'caller' : 'callers'), [blocked(memory), full].filter(Boolean).join(' · ')],
       filling: [number(filling.records), records(filling.records), time(filling.ms)],
       ready: [number(ready.records), records(ready.records), stay(ready)],
       on_the_way: [number(sent.records), records(sent.records), stay(sent)],
@@ -113,15 +138,16 @@ export function way() {
 function chart(name, of, write) {
   const line = el('path');
   const label = el('figcaption');
-  const element = el('figure', null, el('svg', { viewBox: '0 0 59 20', preserveAspectRatio: 'none', 'aria-hidden': 'true' }, line), label);
+  const element = el('figure', null, el('svg', { viewBox: '0 0 60 20', preserveAspectRatio: 'none', 'aria-hidden': 'true' }, line), label);
   /** @param {State} s */
   const show = (s) => {
     const values = s.history.map(of);
     const most = Math.max(...values, 1e-9);
-    const first = 60 - values.length;
-    const points = values.map((n, i) => `${first + i},${(20 - (19 * n) / most).toFixed(2)}`);
-    line.setAttribute('d', points.length > 1 ? `M${first},20L${points.join('L')}L59,20Z` : '');
-    say(label, word(`history ${name}`, { n: write(Math.max(...values, 0)) }));
+    const ends = s.history.map((h) => Date.parse(h.at) / 1000);
+    const xs = ends.map((end) => (60 + end - ends[ends.length - 1]).toFixed(2));
+    const points = values.map((n, i) => `${xs[i]},${(20 - (19 * n) / most).toFixed(2)}`);
+    line.setAttribute('d', points.length > 1 ? `M${xs[0]},20L${points.join('L')}L60,20Z` : '');
+    say(label, word(`history ${name}`, { when: period(s, 60), n: write(Math.max(...values, 0)) }));
     element.hidden = values.length < 2;
   };
   return { element, show };
@@ -148,7 +174,7 @@ export function brokers() {
       const count = b.requests_ms.length;
       say(name, `${b.id} · ${b.address}`);
       say(state, stateOf(b));
-      state.title = b.error ?? '';
+      state.title = explain(b.error) ?? b.error ?? '';
       state.classList.toggle('trouble', b.held);
       say(slots, '▮'.repeat(Math.min(count, 5)) + '▯'.repeat(Math.max(5 - count, 0)));
       say(requests, count === 0 ? word('none') : word('oldest', { count, n: time(b.requests_ms[0]) }));
@@ -191,7 +217,8 @@ export function reasons() {
   /** @param {State} s */
   const show = (s) => {
     const { per_s: rate, records, reasons } = s.batches;
-    say(summary, rate === 0 ? word('noBatches') : word(number(records) === '1' ? 'batchesOfOne' : 'batches', { count: number(rate), n: number(records) }));
+    const some = number(records) === '1' ? 'batchesOfOne' : 'batches';
+    say(summary, word(rate === 0 ? 'noBatches' : some, { count: number(rate), n: number(records), when: period(s, 10) }));
     const entries = Object.entries(reasons).sort((a, b) => a[0].localeCompare(b[0]));
     each(list, entries, ([reason]) => reason, make);
     const [most] = entries.toSorted((a, b) => b[1] - a[1]);
@@ -226,7 +253,7 @@ export function partitions(search) {
       const wait = p.wait === 'request' ? 'request of' : p.wait || (p.in_flight > 0 ? 'sent' : 'idle');
       say(now, word(`wait ${wait}`, { n: p.leader }) + (p.held ? ` · ${time(p.age_ms)}` : ''));
       now.classList.toggle('trouble', p.held);
-      now.title = p.error ?? '';
+      now.title = explain(p.error) ?? p.error ?? '';
       say(leaves, p.reason ? word(`reason ${p.reason}`) : '–');
       say(size, p.batch_records > 0 ? number(p.batch_records) : '–');
       say(rate, number(p.records_per_s));
@@ -242,7 +269,7 @@ export function partitions(search) {
     const listed = s.found?.partitions ?? [...troubled, ...busiest];
     const active = groups.reduce((sum, g) => sum + g.partitions, 0);
     const unlisted = (s.found?.total ?? active) - listed.length;
-    say(result, s.found?.total === 0 ? word('notFound') : unlisted > 0 ? word('unlisted', { n: number(unlisted) }) : '');
+    say(result, s.found?.total === 0 ? word('notFound', { when: period(s, 60) }) : unlisted > 0 ? word('unlisted', { n: number(unlisted) }) : '');
     scrolls.hidden = listed.length === 0;
     each(body, listed, (p) => `${p.topic}/${p.partition}`, make);
     strip.hidden = active <= troubled.length + busiest.length;
@@ -282,26 +309,31 @@ function drawStrip(drawing, groups) {
 /** The slowest batches, with where their time went. @returns {Panel} */
 export function slowest() {
   const { body, scrolls } = table('slowest', ['partition', '#time', 'where', '#recordsEach']);
-  const empty = el('p', null, word('noSlowest'));
+  const empty = el('p');
   const legend = el('p.legend', { 'aria-hidden': 'true' }, ...['filling', 'ready', 'retries', 'on_the_way'].map((name) => el('span', null, el(`i.${name}`), word(name))));
   const element = section('slowest', empty, legend, scrolls);
+  const [heading] = element.children;
   const make = () => {
     const [name, total, where, records, bar] = [el('th', { scope: 'row' }), el('td.number'), el('td'), el('td.number'), timeBar()];
-    const note = el('small');
-    where.append(bar.element, note);
+    const [attempts, error] = [el('small'), errorNote()];
+    where.append(bar.element, attempts, error.element);
     const element = el('tr', null, name, total, where, records);
     /** @param {State['slowest'][0]} b */
     const show = (b) => {
       say(name, `${b.topic}/${b.partition}`);
       say(total, time(b.ms));
       say(records, number(b.records));
-      say(note, [b.attempts > 1 && word('attempts', { n: b.attempts }), b.error].filter(Boolean).join(' · '));
+      say(attempts, b.attempts > 1 ? word('attempts', { n: b.attempts }) : '');
+      error.show(b.error);
       bar.show({ filling: b.filling_ms, ready: b.ready_ms, retries: b.retries_ms, on_the_way: b.on_the_way_ms });
     };
     return { element, show };
   };
   /** @param {State} s */
   const show = (s) => {
+    const when = period(s, 60);
+    say(heading, word('slowestWhen', { when }));
+    say(empty, word('noSlowest', { when }));
     empty.hidden = s.slowest.length > 0;
     scrolls.hidden = legend.hidden = s.slowest.length === 0;
     each(body, s.slowest, (b) => `${b.topic}/${b.partition} ${b.at}`, make);
@@ -311,26 +343,26 @@ export function slowest() {
 
 /** What went wrong, and well again. @returns {Panel} */
 export function events() {
-  const empty = el('p', null, word('noEvents'));
+  const watched = el('p');
   const list = el('ul');
-  const element = section('events', empty, list);
+  const element = section('events', watched, list);
   const make = () => {
-    const [at, what, why] = [el('time'), el('span'), el('small')];
+    const [at, what, error] = [el('time'), el('span'), errorNote()];
     /** @param {State['events'][0]} e */
     const show = (e) => {
       say(at, clock(e.at));
       const where = e.broker >= 0 ? `${word('broker')} ${e.broker}` : '';
       const place = e.topic ? `${e.topic}/${e.partition}` : '';
       say(what, [[where, place].filter(Boolean).join(', '), word(`event ${e.kind}`)].join(': ') + (e.times > 1 ? ` · ${word('times', { n: number(e.times) })}` : ''));
-      say(why, explain(e.error) ?? e.error ?? '');
-      why.title = e.error ?? '';
+      error.show(e.error);
     };
-    return { element: el('li', null, at, what, why), show };
+    return { element: el('li', null, at, what, error.element), show };
   };
   /** @param {State} s */
   const show = (s) => {
     const latest = s.events.slice(-6).reverse();
-    empty.hidden = latest.length > 0;
+    say(watched, word(latest.length > 0 ? 'eventsWhen' : 'noEvents', { when: period(s) }));
+    watched.classList.toggle('quiet', latest.length > 0);
     each(list, latest, (e) => `${e.kind} ${e.broker} ${e.error}`, make);
   };
   return { element, show };

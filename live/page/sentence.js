@@ -1,6 +1,7 @@
 // What is going on, in a sentence.
 
-import { number, spoken, time, word } from './words.js';
+import { briefly } from './causes.js';
+import { number, period, spoken, time, word } from './words.js';
 
 /**
  * @typedef {import('./state').State} State
@@ -32,7 +33,15 @@ const more = (f) => ((f.topics ?? 1) > 1 ? ` and ${number((f.topics ?? 1) - 1)} 
 /** @param {Finding} f */
 const moreZh = (f) => ((f.topics ?? 1) > 1 ? ` 等 ${number(f.topics ?? 1)} 个主题` : ' ');
 
-/** @type {Record<string, (f: Finding) => Told>} */
+/**
+ * @param {Finding} f
+ * @param {string} colon
+ */
+const because = (f, colon) => (briefly(f.error) ? colon + briefly(f.error) : '');
+
+/** @typedef {Record<string, (f: Finding, when: string) => Told>} Sentences by kind, or by kind and reason */
+
+/** @type {Sentences} */
 const english = {
   closed: () => ({ says: 'the producer is closed' }),
   'data lost': () => ({
@@ -43,9 +52,9 @@ const english = {
     says: `topic ${f.topic}${more(f)} ${(f.topics ?? 1) > 1 ? 'are' : 'is'} in doubt`,
     means: 'It is unknown which records it has, so the others wait for an operator.',
   }),
-  failed: (f) => ({ says: `${count(f.records, 'record')} failed in the last ten seconds`, means: 'The application is told of each.' }),
-  unconfirmed: () => ({
-    says: 'a connection was lost in the last ten seconds, and maybe records with it',
+  failed: (f, when) => ({ says: `${count(f.records, 'record')} failed ${when}`, means: 'The application is told of each.' }),
+  unconfirmed: (_, when) => ({
+    says: `a connection was lost ${when}, and maybe records with it`,
     means: 'With acks=0 nobody tells. Brokers also hang up on records that they refuse: their logs say why.',
   }),
   unreachable: (f) => ({
@@ -81,22 +90,35 @@ const english = {
     says: `${count(f.callers, 'caller')} ${wait(f.callers)} for memory` + (f.broker === undefined ? '' : `, most of which holds records for broker ${f.broker}`),
     means: `${f.broker === undefined ? 'The buffer is full: records come faster than the brokers take them.' : 'One broker may have a part of the buffer only, so that the others go on.'} A caller waits for max.block.ms at most.`,
   }),
-  refused: (f) => ({ says: `${count(f.records, 'record')} refused in the last ten seconds`, means: 'The call that was to enqueue them returned an error.' }),
+  refused: (f, when) => ({ says: `${count(f.records, 'record')} refused ${when}`, means: 'The call that was to enqueue them returned an error.' }),
   callbacks: (f) => ({
     says: `the application’s callbacks are slow: ${count(f.records, 'record')} ${wait(f.records)} for theirs`,
     means: 'A callback should hand long work to another goroutine.',
   }),
   'no cluster': () => ({ says: 'the cluster does not answer', means: 'Is it up, and are the addresses right? omnibus doctor finds out.' }),
-  journal: (f) => ({ says: `${count(f.records, 'record')} ${wait(f.records)} in the journal`, means: 'They are safe on the disk.' }),
+  journal: (f) => ({
+    says: (f.topic ? `the journal cannot send to topic ${f.topic}${more(f)}` : 'the journal cannot send') + because(f, ': '),
+    means: 'The records are safe on the disk.',
+  }),
+  'journal, full': () => ({ says: 'the journal is full', means: 'New records wait for room, or are refused. Those in the journal are safe.' }),
+  'late, quota': (f) => ({
+    says: `the client is over its quota: ${count(f.partitions, 'partition')} ${f.partitions === 1 ? 'has' : 'have'} records older than a second`,
+    means: 'The brokers ask for pauses. Send less, compress, or have the quota raised.',
+  }),
+  'unreachable, login': (f) => ({
+    says: `the login fails at ${who(f)}: ${waiting(f)}`,
+    means: 'Their records stay in memory, in order, until a login succeeds or delivery.timeout.ms is over.',
+  }),
+  'no cluster, login': () => ({ says: 'the cluster rejects the login', means: 'Check the SASL mechanism, the user and the password.' }),
 };
 
-/** @type {Record<string, (f: Finding) => Told>} */
+/** @type {Sentences} */
 const chinese = {
   closed: () => ({ says: '生产者已关闭' }),
   'data lost': () => ({ says: '有分区丢失了已确认的消息', means: '原因通常是 unclean leader 选举或磁盘恢复。日志里有 offset 范围：如果还有原始数据，请重新发送。' }),
   doubt: (f) => ({ says: `主题 ${f.topic}${moreZh(f)}状态存疑`, means: '无法确定其中已有哪些消息，其余消息在等待运维人员处理。' }),
-  failed: (f) => ({ says: `最近十秒有 ${number(f.records ?? 0)} 条消息发送失败`, means: '每一条的结果都会告知应用。' }),
-  unconfirmed: () => ({ says: '最近十秒有连接中断，可能丢失了消息', means: 'acks=0 时没有任何确认。broker 拒绝消息时也会断开连接：原因见 broker 的日志。' }),
+  failed: (f, when) => ({ says: `${when}有 ${number(f.records ?? 0)} 条消息发送失败`, means: '每一条的结果都会告知应用。' }),
+  unconfirmed: (_, when) => ({ says: `${when}有连接中断，可能丢失了消息`, means: 'acks=0 时没有任何确认。broker 拒绝消息时也会断开连接：原因见 broker 的日志。' }),
   unreachable: (f) => ({
     says: `无法连接 ${whoZh(f)}：${number(f.partitions ?? 0)} 个分区在等待`,
     means: '这些消息按顺序留在内存里，直到它恢复，或者 delivery.timeout.ms 到时。',
@@ -124,10 +146,23 @@ const chinese = {
     says: `${number(f.callers ?? 0)} 个调用者在等内存` + (f.broker === undefined ? '' : `，大部分内存被发往 broker ${f.broker} 的消息占用`),
     means: `${f.broker === undefined ? '缓冲区已满：消息产生的速度超过了 broker 接收的速度。' : '单个 broker 只能占用缓冲区的一部分，其他 broker 不受影响。'}调用者最多等 max.block.ms。`,
   }),
-  refused: (f) => ({ says: `最近十秒有 ${number(f.records ?? 0)} 条消息被拒绝`, means: '发送它们的调用返回了错误。' }),
+  refused: (f, when) => ({ says: `${when}有 ${number(f.records ?? 0)} 条消息被拒绝`, means: '发送它们的调用返回了错误。' }),
   callbacks: (f) => ({ says: `应用的回调太慢：${number(f.records ?? 0)} 条消息在等回调`, means: '耗时的工作应交给另一个 goroutine。' }),
   'no cluster': () => ({ says: '集群没有响应', means: '集群在运行吗？地址正确吗？可以用 omnibus doctor 检查。' }),
-  journal: (f) => ({ says: `${number(f.records ?? 0)} 条消息在 journal 中等待`, means: '它们已经安全地存在磁盘上。' }),
+  journal: (f) => ({
+    says: (f.topic ? `journal 无法向主题 ${f.topic}${moreZh(f)}发送消息` : 'journal 无法发送消息') + because(f, '：'),
+    means: '消息已经安全地存在磁盘上。',
+  }),
+  'journal, full': () => ({ says: 'journal 已满', means: '新消息要等待空间，或者被拒绝。已在 journal 中的消息是安全的。' }),
+  'late, quota': (f) => ({
+    says: `客户端超出了配额：${number(f.partitions ?? 0)} 个分区有等了一秒以上的消息`,
+    means: 'broker 要求暂停。请减少发送、启用压缩，或者提高配额。',
+  }),
+  'unreachable, login': (f) => ({
+    says: `登录 ${whoZh(f)} 失败：${number(f.partitions ?? 0)} 个分区在等待`,
+    means: '这些消息按顺序留在内存里，直到登录成功，或者 delivery.timeout.ms 到时。',
+  }),
+  'no cluster, login': () => ({ says: '集群拒绝了登录', means: '请检查 SASL 机制、用户名和密码。' }),
 };
 
 /**
@@ -143,8 +178,8 @@ function withJournal(f) {
     silent: safe,
     memory: safe,
     topic: [
-      { ...safe[0], says: `records have waited ${since} for topic ${f.topic}${more(f)}: ${why}` },
-      { ...safe[1], says: `消息等待主题 ${f.topic}${moreZh(f)}已 ${since}：${why}` },
+      { ...safe[0], says: `records have been held up for ${since} by topic ${f.topic}${more(f)}: ${why}` },
+      { ...safe[1], says: `主题 ${f.topic}${moreZh(f)}已受阻 ${since}：${why}` },
     ],
     failed: [{ means: 'They are kept with the rejected records.' }, { means: '它们和其他被拒绝的消息保存在一起。' }],
   }[f.kind];
@@ -153,12 +188,13 @@ function withJournal(f) {
 /**
  * Words a finding.
  * @param {Finding} f
- * @param {boolean} journal whether the producer has one
+ * @param {State} s
  * @returns {Told}
  */
-export function tell(f, journal) {
-  const say = (spoken() === 'zh' ? chinese : english)[f.kind];
-  return { ...(say ? say(f) : { says: f.kind }), ...(journal && withJournal(f)?.[spoken() === 'zh' ? 1 : 0]) };
+export function tell(f, s) {
+  const sentences = spoken() === 'zh' ? chinese : english;
+  const say = sentences[`${f.kind}, ${f.reason}`] ?? sentences[f.kind];
+  return { ...(say ? say(f, period(s, 10)) : { says: f.kind }), ...(s.stages.journal && withJournal(f)?.[spoken() === 'zh' ? 1 : 0]) };
 }
 
 /**
@@ -181,9 +217,11 @@ export function sentence(s) {
       if (pending === 0) return (zh ? '没有消息在等待：已接受的消息都有了结果' : 'Nothing waits: every accepted record has its outcome') + end;
       return (zh ? `${number(pending)} 条消息在等待，没有受阻` : `${count(pending, 'record')} ${wait(pending)}, and nothing holds ${pending === 1 ? 'it' : 'them'} up`) + end;
     }
-    flow = zh ? '没有消息被确认' : 'Nothing is being acknowledged';
+    const callersWait = s.findings.some((f) => f.callers);
+    if (pending > 0 || callersWait) flow = zh ? '没有消息被确认' : 'Nothing is being acknowledged';
+    else flow = zh ? '没有消息在等待' : 'Nothing waits';
     if (pending > 0) flow += zh ? `，${number(pending)} 条在等待` : `, and ${count(pending, 'record')} ${wait(pending)}`;
   }
-  const trouble = first ? tell(first, Boolean(s.stages.journal)).says : earlier || (zh ? '一切正常' : 'all is well');
+  const trouble = first ? tell(first, s).says : earlier || (zh ? '一切正常' : 'all is well');
   return zh ? `${flow}；${trouble}。` : `${flow}; ${trouble}.`;
 }

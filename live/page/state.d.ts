@@ -2,6 +2,7 @@
 
 export interface State {
   at: string;
+  since: string;
   next_ms: number;
   closed: boolean;
   findings: Finding[];
@@ -13,7 +14,7 @@ export interface State {
   partitions: { total: number; waits: Record<string, number>; troubled: Partition[]; busiest: Partition[]; strip: Group[] };
   slowest: SlowBatch[];
   events: Event[];
-  history: { records_per_s: number; p99_ms: number }[];
+  history: { at: string; records_per_s: number; p99_ms: number }[];
   settings: { name: string; value: string; default: string }[];
   /** The page adds the answer at `partitions` while something is searched for. */
   found?: { total: number; partitions: Partition[] };

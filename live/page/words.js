@@ -12,6 +12,9 @@ const words = {
   stale: ['The figures below are from {n}.', '下面是 {n} 的数据。'],
   paused: ['Paused. The figures are from {n}.', '已暂停。页面上是 {n} 的数据。'],
   original: ['Original error', '英文原文'],
+  'last 10': ['in the last ten seconds', '最近十秒'],
+  'last 60': ['in the last minute', '最近一分钟'],
+  watched: ['since {n}', '自 {n} 以来'],
 
   way: ['The way of a record', '一条消息的旅程'],
   average: ['A batch takes {n} on average', '一个批次平均用时 {n}'],
@@ -29,10 +32,11 @@ const words = {
   records: ['records', '条消息'],
   recordsEach: ['Records', '消息数'],
   since: ['oldest {n}', '最早 {n}'],
+  longest: ['longest {n}', '最久 {n}'],
   free: ['buffer {n} full', '缓冲区已用 {n}'],
   perSecond: ['{n}/s', '{n}/秒'],
-  'history records': ['Records a second in the last minute, {n} at most', '最近一分钟每秒消息数，最高 {n}'],
-  'history p99': ['p99 in the last minute, {n} at most', '最近一分钟的 p99，最高 {n}'],
+  'history records': ['Records a second {when}, {n} at most', '{when}每秒消息数，最高 {n}'],
+  'history p99': ['p99 {when}, {n} at most', '{when}的 p99，最高 {n}'],
 
   brokers: ['Brokers', 'Broker'],
   more: ['and {n} more', '另有 {n} 个'],
@@ -53,7 +57,7 @@ const words = {
   reasons: ['Why batches leave', '批次为什么发出'],
   batches: ['{count} batches/s, {n} records each', '每秒 {count} 个批次，平均每批 {n} 条消息'],
   batchesOfOne: ['{count} batches/s, one record each', '每秒 {count} 个批次，每批一条消息'],
-  noBatches: ['None left in the last ten seconds.', '最近十秒没有批次发出。'],
+  noBatches: ['None left {when}.', '{when}没有批次发出。'],
   'reason full': ['full', '已满'],
   'reason linger': ['linger.ms is over', 'linger.ms 到时'],
   'reason waiter': ['somebody waits for the outcome', '有人在等结果'],
@@ -92,8 +96,8 @@ const words = {
   all: ['All {n}, side by side: taller is busier', '全部 {n} 个分区并排显示：越高越忙'],
   active: ['{count} of {n} had records lately, side by side: taller is busier', '{n} 个分区中有 {count} 个最近有消息，并排显示：越高越忙'],
   find: ['Find a partition', '查找分区'],
-  findHint: ['137, orders or orders/137', '137、orders 或 orders/137'],
-  notFound: ['No such partition has had records in the last minute.', '最近一分钟没有这样的分区收到消息。'],
+  findHint: ['137, orders or orders-137', '137、orders 或 orders-137'],
+  notFound: ['No such partition has had records {when}.', '{when}没有这样的分区收到消息。'],
   unlisted: ['Not listed: {n}', '另有 {n} 个未列出。'],
   troubled: ['{n} held up', '{n} 个受阻'],
   'wait idle': ['idle', '空闲'],
@@ -128,14 +132,16 @@ const words = {
   'sure medium': ['confidence: medium', '较有把握'],
   'sure low': ['confidence: low', '仅供参考'],
 
-  slowest: ['The slowest batches of the last minute', '最近一分钟最慢的批次'],
-  noSlowest: ['No batch has ended in the last minute.', '最近一分钟没有批次完成。'],
+  slowest: ['The slowest batches', '最慢的批次'],
+  slowestWhen: ['The slowest batches {when}', '{when}最慢的批次'],
+  noSlowest: ['No batch has ended {when}.', '{when}没有批次完成。'],
   time: ['Time', '用时'],
   where: ['Where it went', '时间花在哪里'],
   attempts: ['{n} attempts', '共 {n} 次尝试'],
 
   events: ['Failures, retries, connections', '失败、重试和连接'],
-  noEvents: ['None since this page was opened.', '打开本页以来没有。'],
+  noEvents: ['None {when}.', '{when}没有。'],
+  eventsWhen: ['Watched {when}.', '{when}的记录。'],
   times: ['{n} times', '{n} 次'],
   'event retried': ['sent again', '重试'],
   'event failed': ['failed', '失败'],
@@ -148,28 +154,6 @@ const words = {
   settings: ['Settings for batching and delivery', '攒批与投递的设置'],
   default: ['default', '默认值'],
 };
-
-/** @type {[RegExp, string][]} the usual errors in Chinese; the producer words them in English */
-const causes = [
-  [/connection refused|actively refused/, '连接被拒绝：这个地址上没有程序在监听。请确认 broker 在运行，地址和端口正确。'],
-  [/no such host/, '无法解析主机名。请检查地址和 broker 的 advertised.listeners。'],
-  [/x509|certificate/, 'TLS 证书有问题。请检查信任的 CA 和主机名。'],
-  [/SASL/, '登录失败。请检查 SASL 机制、用户名和密码。'],
-  [/AUTHORIZATION_FAILED/, '没有权限。请检查 ACL。'],
-  [/NOT_ENOUGH_REPLICAS/, '同步副本少于 min.insync.replicas。请恢复停止的 broker。'],
-  [/NOT_LEADER|LEADER_NOT_AVAILABLE/, '分区的 leader 正在变更。'],
-  [/UNKNOWN_TOPIC/, '主题不存在。请先创建主题。'],
-  [/TOO_LARGE/, '消息超过了主题的 max.message.bytes。'],
-  [/recreated/, '主题被删除后重建，或者这是另一个集群：之前发送的消息不在其中。'],
-  [/EOF|connection reset|broken pipe|closed the connection/, 'broker 断开了连接，可能正在重启。'],
-  [/timeout|timed out|deadline exceeded/, '等待超时。请检查网络和 broker 的负载。'],
-];
-
-/**
- * Explains an error in Chinese. It returns nothing in English, and for an unusual error.
- * @param {string | undefined} error
- */
-export const explain = (error) => (language === 'zh' ? causes.find(([pattern]) => pattern.test(error ?? ''))?.[1] : undefined);
 
 /** @type {Language} */
 let language = 'en';
@@ -218,6 +202,18 @@ export function time(ms) {
  */
 export function clock(at, dated) {
   return new Date(at).toLocaleString(language === 'zh' ? 'zh-CN' : 'en-GB', { timeStyle: 'medium', dateStyle: dated ? 'medium' : undefined });
+}
+
+/**
+ * Words the time that a figure covers: the last seconds, or less if the producer has not been watched for so long.
+ * @param {import('./state').State} s
+ * @param {10 | 60} [seconds] without them, all the time for which it has been watched
+ */
+export function period(s, seconds) {
+  const watched = (Date.parse(s.at) - Date.parse(s.since)) / 1000;
+  if (seconds && watched >= seconds) return word(`last ${seconds}`);
+  const anotherDay = new Date(s.at).toDateString() !== new Date(s.since).toDateString();
+  return word('watched', { n: clock(s.since, anotherDay) });
 }
 
 /**

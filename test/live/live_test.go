@@ -223,7 +223,7 @@ func TestThePageIsSmallAndLoadsNothingFromElsewhere(t *testing.T) {
 	paint := tab.firstPaint()
 	files := `performance.getEntriesByType('resource').filter(e => !/state$|advice$/.test(e.name))`
 	size := tab.value(files + `.reduce((sum, e) => sum + e.decodedBodySize, 0) + performance.getEntriesByType('navigation')[0].decodedBodySize`)
-	if foreign := tab.value(files + `.filter(e => !e.name.startsWith(location.href)).length`); foreign > 0 || size < 10_000 || size > 65_000 {
+	if foreign := tab.value(files + `.filter(e => !e.name.startsWith(location.href)).length`); foreign > 0 || size < 10_000 || size > 70_000 {
 		t.Errorf("%v bytes are loaded, and %v files from elsewhere", size, foreign)
 	}
 	t.Logf("first paint after %.0f ms, %v bytes", paint, size)

@@ -1,0 +1,51 @@
+package live
+
+import (
+	"strconv"
+	"strings"
+
+	"github.com/omnibus-kafka/omnibus/internal/broker"
+)
+
+// foundMax limits the result of a search.
+const foundMax = 200
+
+// partitionMatcher returns a function that reports whether a partition matches the text of a search. That is a number, a part of a
+// topic's name, or both, as in orders/137 and in Kafka's own spelling, orders-137.
+func partitionMatcher(text string) func(broker.TopicPartition) bool {
+	text = strings.TrimSpace(text)
+	if _, err := strconv.ParseUint(text, 10, 32); err == nil {
+		text = "/" + text
+	}
+
+	topic, number, hasSlash := strings.Cut(text, "/")
+	if dash := strings.LastIndex(text, "-"); dash >= 0 && !hasSlash {
+		topic, number = text[:dash], text[dash+1:]
+	}
+
+	return func(at broker.TopicPartition) bool {
+		if strings.Contains(at.Topic, text) { // a dash may also belong to the name
+			return true
+		}
+		return strings.Contains(at.Topic, topic) && (number == "" || number == strconv.Itoa(int(at.Partition)))
+	}
+}
+
+// findPartitions returns the partitions of the last sample that match the text of a search.
+func (w *monitor) findPartitions(text string) foundPartitions {
+	matches := partitionMatcher(text)
+	found := foundPartitions{Partitions: []partitionState{}}
+
+	w.traced.mu.Lock()
+	defer w.traced.mu.Unlock()
+	for _, r := range w.rows {
+		if !matches(r.at) {
+			continue
+		}
+		found.Total++
+		if found.Total <= foundMax {
+			found.Partitions = append(found.Partitions, r.state(w.rewrite))
+		}
+	}
+	return found
+}
