@@ -35,6 +35,7 @@ func browser(t *testing.T, language string) *tab {
 	}
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.NoSandbox,
 		chromedp.Flag("lang", language), chromedp.Flag("accept-lang", language), chromedp.WindowSize(1280, 900),
+		chromedp.Flag("disable-component-update", true), chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"),
 		chromedp.StartTimeout(testutil.Timeout), chromedp.WSURLReadTimeout(testutil.Timeout))
 	allocated, end := chromedp.NewExecAllocator(t.Context(), options...)
 	t.Cleanup(end)
@@ -100,6 +101,15 @@ func (t *tab) says(selector, pattern string) string {
 	return text
 }
 
+// saysInBoth is says for an English page, and then for the same page in Chinese. It leaves the page in English.
+func (t *tab) saysInBoth(selector, english, chinese string) {
+	t.Helper()
+	t.says(selector, english)
+	t.do(chromedp.Click("#language"))
+	t.says(selector, chinese)
+	t.do(chromedp.Click("#language"))
+}
+
 // firstPaint waits until the page is painted, and returns when that was, in milliseconds after the navigation.
 func (t *tab) firstPaint() float64 {
 	t.Helper()
@@ -130,7 +140,7 @@ func (t *tab) picture(name string) {
 	for _, look := range []struct {
 		name, scheme string
 		width        int64
-	}{{"light", "light", 1280}, {"dark", "dark", 1280}, {"narrow", "light", 420}} {
+	}{{"light", "light", 1280}, {"dark", "dark", 1280}, {"narrow", "light", 320}} {
 		t.emulate("prefers-color-scheme", look.scheme)
 		t.do(chromedp.EmulateViewport(look.width, 900), chromedp.Sleep(400*time.Millisecond))
 		png, err := chromedp.Run(t.ctx, chromedp.FullScreenshot(100))
