@@ -359,3 +359,19 @@ func TestFindings_BlameTheQuotaBetweenItsPauses(t *testing.T) {
 		}
 	})
 }
+
+func TestEvents_NameOnlyThePlaceThatAllRepetitionsShare(t *testing.T) {
+	var l eventLog
+	for _, step := range []struct{ added, want event }{
+		{event{Topic: "orders", Partition: 1}, event{Topic: "orders", Partition: 1}},
+		{event{Topic: "orders", Partition: 1}, event{Topic: "orders", Partition: 1}},
+		{event{Topic: "orders", Partition: 2}, event{Topic: "orders", Partition: -1}},
+		{event{Topic: "clicks", Partition: 2}, event{Partition: -1}},
+		{event{Topic: "clicks", Partition: 2}, event{Partition: -1}},
+	} {
+		l.add(time.Unix(0, 0), step.added)
+		if got := l.list[0]; got.Topic != step.want.Topic || got.Partition != step.want.Partition {
+			t.Errorf("after %+v: got %+v", step.added, got)
+		}
+	}
+}

@@ -100,6 +100,7 @@ func (l *eventLog) add(now time.Time, e event) {
 	for i, old := range l.list {
 		if old.Kind == e.Kind && old.Broker == e.Broker && old.Error == e.Error && now.Sub(old.At) < eventRepeatWindow {
 			e.Times, e.Records = old.Times+1, old.Records+e.Records
+			e.keepCommonPlace(old)
 			l.list = slices.Delete(l.list, i, i+1)
 			break
 		}
@@ -108,6 +109,16 @@ func (l *eventLog) add(now time.Time, e event) {
 		l.list = slices.Delete(l.list, 0, 1)
 	}
 	l.list = append(l.list, e)
+}
+
+// keepCommonPlace removes the topic and the partition from e unless other, which e also counts, has the same.
+func (e *event) keepCommonPlace(other event) {
+	if e.Topic != other.Topic {
+		e.Topic = ""
+	}
+	if e.Topic == "" || e.Partition != other.Partition {
+		e.Partition = -1
+	}
 }
 
 func batchEvent(kind string, b omnibus.BatchOutcome) event {

@@ -175,7 +175,7 @@ type event struct {
 	Kind      string    `json:"kind"`
 	Broker    int32     `json:"broker"`
 	Topic     string    `json:"topic,omitempty"`
-	Partition int32     `json:"partition"`
+	Partition int32     `json:"partition"` // -1 if it occurred in several
 	Times     int       `json:"times"`
 	Records   int       `json:"records,omitempty"`
 	Error     string    `json:"error,omitempty"`

@@ -352,7 +352,7 @@ export function events() {
     const show = (e) => {
       say(at, clock(e.at));
       const where = e.broker >= 0 ? `${word('broker')} ${e.broker}` : '';
-      const place = e.topic ? `${e.topic}/${e.partition}` : '';
+      const place = e.topic && e.partition >= 0 ? `${e.topic}/${e.partition}` : e.topic;
       say(what, [[where, place].filter(Boolean).join(', '), word(`event ${e.kind}`)].join(': ') + (e.times > 1 ? ` · ${word('times', { n: number(e.times) })}` : ''));
       error.show(e.error);
     };
