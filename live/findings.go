@@ -33,7 +33,12 @@ func (w *monitor) findings(s *pageState, stats omnibus.Stats, snapshot omnibus.S
 		list = append(list, finding{Kind: "journal", Reason: "full", Records: stats.JournalRecords, Error: truncate(w.full.trouble)})
 	}
 	overQuota := stats.Throttled > then.stats.Throttled
+	outage := w.outageFindings(stats)
 	brokers := brokerFindings(s.Brokers)
+	if len(outage) > 0 && outage[0].Reason == "login" { // it is the cause, and the brokers can be reached
+		brokers = outage
+		outage = nil
+	}
 	list = append(list, brokers...)
 	list = append(list, partitionFindings(snapshot.Partitions)...)
 	if len(brokers) == 0 {
@@ -49,9 +54,7 @@ func (w *monitor) findings(s *pageState, stats omnibus.Stats, snapshot omnibus.S
 	if pending := stats.CallbacksPending; float64(pending) > callbackBacklogSeconds*s.Flow.Records && stats.CallbacksHeld > then.stats.CallbacksHeld {
 		list = append(list, finding{Kind: "callbacks", Records: pending})
 	}
-	if err := w.cluster.err(stats.LastAnswer); err != nil {
-		list = append(list, finding{Kind: "no cluster", Reason: loginReason(err.Error()), Error: errorText(err)})
-	}
+	list = append(list, outage...)
 	if stats.JournalTrouble != "" {
 		list = append(list, journalFinding(stats))
 	}
@@ -64,9 +67,18 @@ func (w *monitor) findings(s *pageState, stats omnibus.Stats, snapshot omnibus.S
 	return list
 }
 
+// outageFindings returns a finding if no broker serves this client.
+func (w *monitor) outageFindings(stats omnibus.Stats) []finding {
+	err := w.cluster.err(stats.LastAnswer)
+	if err == nil {
+		return nil
+	}
+	return []finding{{Kind: "no cluster", Reason: loginReason(err.Error()), Error: errorText(err)}}
+}
+
 // loginReason returns the reason "login" if an error means that a broker has responded, and rejected the credentials.
 func loginReason(trouble string) string {
-	if strings.Contains(trouble, "SASL_AUTHENTICATION_FAILED") {
+	if strings.Contains(trouble, "sasl: the broker rejected this client") {
 		return "login"
 	}
 	return ""
