@@ -217,7 +217,7 @@ export function reasons() {
   /** @param {State} s */
   const show = (s) => {
     const { per_s: rate, records, reasons } = s.batches;
-    const some = number(records) === '1' ? 'batchesOfOne' : 'batches';
+    const some = { 0: 'batchesSentAgain', 1: 'batchesOfOne' }[number(records)] ?? 'batches'; // only first attempts have a size
     say(summary, word(rate === 0 ? 'noBatches' : some, { count: number(rate), n: number(records), when: period(s, 10) }));
     const entries = Object.entries(reasons).sort((a, b) => a[0].localeCompare(b[0]));
     each(list, entries, ([reason]) => reason, make);

@@ -88,7 +88,7 @@ const english = {
   }),
   memory: (f) => ({
     says: `${count(f.callers, 'caller')} ${wait(f.callers)} for memory` + (f.broker === undefined ? '' : `, most of which holds records for broker ${f.broker}`),
-    means: `${f.broker === undefined ? 'The buffer is full: records come faster than the brokers take them.' : 'One broker may have a part of the buffer only, so that the others go on.'} A caller waits for max.block.ms at most.`,
+    means: `${f.broker === undefined ? 'The buffer, or a broker’s part of it, is full: records come faster than the brokers take them.' : 'One broker may have a part of the buffer only, so that the others go on.'} A caller waits for max.block.ms at most.`,
   }),
   refused: (f, when) => ({ says: `${count(f.records, 'record')} refused ${when}`, means: 'The call that was to enqueue them returned an error.' }),
   callbacks: (f) => ({
@@ -144,7 +144,7 @@ const chinese = {
   }),
   memory: (f) => ({
     says: `${number(f.callers ?? 0)} 个调用者在等内存` + (f.broker === undefined ? '' : `，大部分内存被发往 broker ${f.broker} 的消息占用`),
-    means: `${f.broker === undefined ? '缓冲区已满：消息产生的速度超过了 broker 接收的速度。' : '单个 broker 只能占用缓冲区的一部分，其他 broker 不受影响。'}调用者最多等 max.block.ms。`,
+    means: `${f.broker === undefined ? '缓冲区（或某个 broker 可用的部分）已满：消息产生的速度超过了 broker 接收的速度。' : '单个 broker 只能占用缓冲区的一部分，其他 broker 不受影响。'}调用者最多等 max.block.ms。`,
   }),
   refused: (f, when) => ({ says: `${when}有 ${number(f.records ?? 0)} 条消息被拒绝`, means: '发送它们的调用返回了错误。' }),
   callbacks: (f) => ({ says: `应用的回调太慢：${number(f.records ?? 0)} 条消息在等回调`, means: '耗时的工作应交给另一个 goroutine。' }),

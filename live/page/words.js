@@ -57,6 +57,7 @@ const words = {
   reasons: ['Why batches leave', '批次为什么发出'],
   batches: ['{count} batches/s, {n} records each', '每秒 {count} 个批次，平均每批 {n} 条消息'],
   batchesOfOne: ['{count} batches/s, one record each', '每秒 {count} 个批次，每批一条消息'],
+  batchesSentAgain: ['{count} batches/s', '每秒 {count} 个批次'],
   noBatches: ['None left {when}.', '{when}没有批次发出。'],
   'reason full': ['full', '已满'],
   'reason linger': ['linger.ms is over', 'linger.ms 到时'],
