@@ -94,7 +94,8 @@ function showFindings(findings, s) {
   const cause = findings.find((f) => f.error);
   const items = findings.map((f) => {
     const own = f === cause || (!effects.has(f.kind) && f.error !== cause?.error);
-    return { f, told: tell(f, s), error: own ? f.error : undefined };
+    const error = own ? f.error : undefined;
+    return { f, told: tell({ ...f, error }, s), error };
   });
   each(byId('findings'), items, ({ f }) => kind(f), () => {
     const [what, means, note] = [el('b'), el('span'), panels.errorNote()];
