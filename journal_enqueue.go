@@ -45,6 +45,11 @@ func (p *Producer) EnqueueAll(ctx context.Context, records []Record, note Journa
 	if len(records) == 0 {
 		return Delivery{}, p.rejectRecord(&Record{}, opts, WhereJournal, fmt.Errorf("%w: EnqueueAll needs at least one record", ErrInvalidRecord))
 	}
+	defer func() {
+		if err != nil { // rejectRecord has counted one of them
+			p.failures.rejected.Add(int64(len(records) - 1))
+		}
+	}()
 	if err := errors.Join(p.checkNotesSupported(), note.validate()); err != nil {
 		return Delivery{}, p.rejectRecord(&records[0], opts, WhereJournal, err)
 	}

@@ -22,6 +22,8 @@ type Snapshot struct {
 	// other partitions in use.
 	Partitions []PartitionSnapshot
 	Idle       int
+	// PartitionCounts has the number of partitions, idle or not, of each topic in use.
+	PartitionCounts map[string]int
 	// TopicWaits lists the topics whose metadata callers are waiting for, as in Stats. Their records do not have a
 	// partition yet.
 	TopicWaits []TopicWait
@@ -105,7 +107,9 @@ func (p *Producer) Snapshot(ctx context.Context) (Snapshot, error) {
 
 // fillFromCore adds the state of the core. It runs on the send loop.
 func (s *Snapshot) fillFromCore(now time.Duration, c *core.Core) {
+	s.PartitionCounts = make(map[string]int)
 	for p := range c.Partitions() {
+		s.PartitionCounts[p.Topic.Name]++
 		if p.Idle() {
 			s.Idle++
 			continue

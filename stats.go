@@ -130,6 +130,8 @@ type BufferStats struct {
 	Blocks          int64
 	BlockedTime     time.Duration
 	BufferExhausted int64
+	// BlockedLongest is how long the first of the callers that are waiting now has waited, or 0 if none waits.
+	BlockedLongest time.Duration
 }
 
 // TimeStats are the distributions of latencies and batch sizes.
@@ -306,6 +308,7 @@ func (s *Stats) fillFromPool(pool bufferpool.Stats) {
 	s.BufferBytes, s.BufferUsedBytes, s.BufferHeldBytes = pool.Total, pool.Used, pool.Held
 	s.Blocked, s.Blocks, s.BufferExhausted = int64(pool.Waiters), int64(pool.Waits), int64(pool.Exhausted)
 	s.BlockedTime = pool.WaitTime
+	s.BlockedLongest = pool.WaitAge
 }
 
 func (s *Stats) fillFromProducer(p *Producer) {

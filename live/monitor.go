@@ -34,6 +34,8 @@ type monitor struct {
 	shownAt time.Time      // when they were last chosen afresh
 	rows    []partitionRow // of the last sample
 
+	partitionCounts map[string]int // of the last sample, by topic
+
 	noAcks  bool                // brokers do not acknowledge records
 	rewrite func(string) string // see RewriteErrors
 	cluster clusterCheck
@@ -200,6 +202,7 @@ func (w *monitor) computeStageStats(now statsSample, snapshot omnibus.Snapshot, 
 	s.Filling.Millis, s.Ready.Millis = millis(filling), millis(queued-filling)
 	s.InFlight.Millis = millis(now.stats.RequestLatency.Since(then.stats.RequestLatency).Mean())
 	s.Memory.Records, s.Memory.Held = now.stats.Blocked, now.stats.Blocked > 0
+	s.Memory.Oldest = millis(now.stats.BlockedLongest)
 	if accepted := now.stats.Accepted - then.stats.Accepted; accepted > 0 {
 		s.Memory.Millis = millis((now.stats.BlockedTime - then.stats.BlockedTime) / time.Duration(accepted))
 	}

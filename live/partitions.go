@@ -76,6 +76,7 @@ func (w *monitor) summarizePartitions(snapshot omnibus.Snapshot) partitionSummar
 	w.traced.mu.Lock()
 	defer w.traced.mu.Unlock()
 	w.rows = w.partitionRows(snapshot)
+	w.partitionCounts = snapshot.PartitionCounts
 	all.Strip = groupPartitions(w.rows)
 	all.Troubled, all.Busiest = w.selectListedPartitions(w.rows, snapshot.At)
 	return all

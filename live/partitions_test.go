@@ -10,8 +10,7 @@ import (
 
 func TestPartitions_AreFoundByNumberAndTopic(t *testing.T) {
 	inBubble(t, 250, omnibus.Config{}, func(r *rig) {
-		get[pageState](r, "state")
-		for partition := range int32(250) {
+		for partition := range int32(250) { // before anybody watches
 			r.enqueue(partition, 1)
 		}
 		time.Sleep(time.Second)

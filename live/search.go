@@ -1,6 +1,9 @@
 package live
 
 import (
+	"iter"
+	"maps"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -38,7 +41,7 @@ func (w *monitor) findPartitions(text string) foundPartitions {
 
 	w.traced.mu.Lock()
 	defer w.traced.mu.Unlock()
-	for _, r := range w.rows {
+	for r := range w.allRows() {
 		if !matches(r.at) {
 			continue
 		}
@@ -48,4 +51,25 @@ func (w *monitor) findPartitions(text string) foundPartitions {
 		}
 	}
 	return found
+}
+
+// allRows returns a row for each partition of the topics in use, sorted by name. Those without recent records are idle.
+func (w *monitor) allRows() iter.Seq[partitionRow] {
+	active := make(map[broker.TopicPartition]partitionRow, len(w.rows))
+	for _, r := range w.rows {
+		active[r.at] = r
+	}
+
+	return func(yield func(partitionRow) bool) {
+		for _, topic := range slices.Sorted(maps.Keys(w.partitionCounts)) {
+			for number := range int32(w.partitionCounts[topic]) {
+				at := broker.TopicPartition{Topic: topic, Partition: number}
+				r := active[at]
+				r.at = at
+				if !yield(r) {
+					return
+				}
+			}
+		}
+	}
 }

@@ -18,6 +18,8 @@ type analysis struct {
 	measured, baseline outcome
 	// blocked is the total time that all callers waited for memory, as a fraction of the recorded time.
 	blocked float64
+	// stillBlocked is set if callers are waiting for memory now.
+	stillBlocked bool
 }
 
 // batchesMin is the minimum number of batches for advice.
@@ -27,6 +29,7 @@ const batchesMin = 50
 func (o *Observer) analyze() (a *analysis, ok bool) {
 	a = &analysis{config: o.producer.Config()}
 	a.blocked = float64(blockedTime(o.producer)-o.blocked) / float64(time.Since(o.recorder.since))
+	a.stillBlocked = o.producer.Stats().Blocked > 0
 	a.load = o.recorder.buildWorkload(maxArrivalBytes(&a.config))
 	if len(a.load.batches) < batchesMin || len(a.load.responses) == 0 {
 		return nil, false

@@ -31,6 +31,9 @@ func (a *analysis) suggestBufferMemory() []scoredAdvice {
 	if a.blocked < blockedFractionMin {
 		return nil
 	}
+	if a.stillBlocked { // the burst is not over, so its size is unknown
+		return nil
+	}
 	burst := a.load.largestBurst()
 	room := int64(1) << bits.Len64(uint64(max(now, burst+burst/4))) // batches take more memory than their records
 	if room > bufferGrowthMax*now {
@@ -40,8 +43,8 @@ func (a *analysis) suggestBufferMemory() []scoredAdvice {
 	share := 100 * min(a.blocked, 1)
 	return []scoredAdvice{{score: 1 + a.blocked, Advice: Advice{
 		Setting: name, From: strconv.FormatInt(now, 10), To: strconv.FormatInt(room, 10), Now: f, Then: f, Confidence: medium,
-		English: fmt.Sprintf("no waiting for buffer space; callers now wait %.0f %% of the time", share),
-		Chinese: fmt.Sprintf("调用方不再等待内存（目前有 %.0f%% 的时间在等待）", share),
+		English: fmt.Sprintf("room for the largest burst so far; callers now wait %.0f %% of the time", share),
+		Chinese: fmt.Sprintf("可以容纳迄今最大的突发流量（目前有 %.0f%% 的时间在等待）", share),
 	}}}
 }
 

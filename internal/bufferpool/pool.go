@@ -24,6 +24,7 @@ type Stats struct {
 	Waiters   int           // calls of Get that are waiting now
 	Waits     uint64        // calls of Get that had to wait
 	WaitTime  time.Duration // total waiting time of all calls of Get, including those that are waiting now
+	WaitAge   time.Duration // of the call of Get that has been waiting longest
 	Exhausted uint64        // calls of Get that returned a TimeoutError
 }
 
@@ -219,7 +220,9 @@ func (p *Pool) Stats() Stats {
 	s.Total, s.Used = p.total, p.mu.used
 	for _, a := range p.mu.waiting {
 		for _, w := range a.waiters {
-			s.WaitTime += time.Since(w.began)
+			waited := time.Since(w.began)
+			s.WaitTime += waited
+			s.WaitAge = max(s.WaitAge, waited)
 		}
 	}
 	return s

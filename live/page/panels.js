@@ -269,7 +269,7 @@ export function partitions(search) {
     const listed = s.found?.partitions ?? [...troubled, ...busiest];
     const active = groups.reduce((sum, g) => sum + g.partitions, 0);
     const unlisted = (s.found?.total ?? active) - listed.length;
-    say(result, s.found?.total === 0 ? word('notFound', { when: period(s, 60) }) : unlisted > 0 ? word('unlisted', { n: number(unlisted) }) : '');
+    say(result, s.found?.total === 0 ? word('notFound') : unlisted > 0 ? word('unlisted', { n: number(unlisted) }) : '');
     scrolls.hidden = listed.length === 0;
     each(body, listed, (p) => `${p.topic}/${p.partition}`, make);
     strip.hidden = active <= troubled.length + busiest.length;

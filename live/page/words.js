@@ -98,7 +98,7 @@ const words = {
   active: ['{count} of {n} had records lately, side by side: taller is busier', '{n} 个分区中有 {count} 个最近有消息，并排显示：越高越忙'],
   find: ['Find a partition', '查找分区'],
   findHint: ['137, orders or orders-137', '137、orders 或 orders-137'],
-  notFound: ['No such partition has had records {when}.', '{when}没有这样的分区收到消息。'],
+  notFound: ['No such partition is in use.', '正在使用的主题中没有这样的分区。'],
   unlisted: ['Not listed: {n}', '另有 {n} 个未列出。'],
   troubled: ['{n} held up', '{n} 个受阻'],
   'wait idle': ['idle', '空闲'],
