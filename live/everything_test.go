@@ -46,7 +46,7 @@ func grown(t *testing.T, registry *prometheus.Registry, last map[string]float64)
 }
 
 // lookAt reads the producer's state in all possible ways, repeatedly, until stop is called.
-func (r *rig) lookAt(counters bool) (stop func()) {
+func (r *rig) lookAt() (stop func()) {
 	ended := make(chan struct{})
 	var all sync.WaitGroup
 	repeat := func(every time.Duration, look func()) {
@@ -66,9 +66,7 @@ func (r *rig) lookAt(counters bool) (stop func()) {
 	}
 	registry, last := prometheus.NewRegistry(), make(map[string]float64)
 	registry.MustRegister(metrics.NewCollector(r.producer))
-	if counters {
-		repeat(7*time.Millisecond, func() { grown(r.T, registry, last) })
-	}
+	repeat(7*time.Millisecond, func() { grown(r.T, registry, last) })
 	for range 2 {
 		repeat(3*time.Millisecond, func() { _, _ = r.producer.Snapshot(r.Context()) })
 	}
@@ -135,7 +133,7 @@ func TestAProducerCanBeLookedAtWhateverHappensToIt(t *testing.T) {
 		config.DeliveryTimeout, config.RequestTimeout = 5*time.Second, 2*time.Second
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, 12, config, func(r *rig) {
-				stop := r.lookAt(name != "journal") // a journal's counters may start again
+				stop := r.lookAt()
 				wait := r.load(name == "transactions")
 				for i := range int32(3) {
 					time.Sleep(300 * time.Millisecond)

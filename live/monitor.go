@@ -79,9 +79,6 @@ func (w *monitor) rewriteErrors(s *pageState) {
 // buildState returns the state for the producer's current counters, and adds them to the history.
 func (w *monitor) buildState(stats omnibus.Stats, snapshot omnibus.Snapshot, closed bool) *pageState {
 	now := statsSample{snapshot.At, stats}
-	if stats.Accepted < w.samples[len(w.samples)-1].stats.Accepted { // a journal's counters start again
-		w.samples = []statsSample{now}
-	}
 	if queueTime, filled := w.traced.updateRates(now.at, max(now.at.Sub(w.last), time.Millisecond)); queueTime > 0 {
 		w.filling += (float64(filled)/float64(queueTime) - w.filling) / 4
 	}
