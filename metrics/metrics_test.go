@@ -229,6 +229,7 @@ func TestAllThatIsCountedHasAMetric(t *testing.T) {
 		"RetriedBatches",    // batches_total
 		"ConnectionsClosed", // connections, connections_opened_total
 		"RefusalTrouble",    // the caller gets the error
+		"BlockedLongest",    // how long blocked_callers has been above 0
 	}
 	var missing []string
 	before := metrics.Read(&omnibus.Stats{})

@@ -153,7 +153,7 @@ const chinese = {
     says: (f.topic ? `journal 无法向主题 ${f.topic}${moreZh(f)}发送消息` : 'journal 无法发送消息') + because(f, '：'),
     means: '消息已经安全地存在磁盘上。',
   }),
-  'journal, full': () => ({ says: 'journal 已满', means: '占满它的 topic 的新消息要等待空间，或者被拒绝。已在 journal 中的消息是安全的。' }),
+  'journal, full': () => ({ says: 'journal 已满', means: '占满它的主题的新消息要等待空间，或者被拒绝。已在 journal 中的消息是安全的。' }),
   'late, quota': (f) => ({
     says: `客户端超出了配额：${number(f.partitions ?? 0)} 个分区有等了一秒以上的消息`,
     means: 'broker 要求暂停。请减少发送、启用压缩，或者提高配额。',
