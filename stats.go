@@ -80,8 +80,9 @@ type BrokerStats struct {
 
 // RecordStats are the statistics of records and their batches.
 type RecordStats struct {
-	// Accepted counts records that Enqueue accepted, Refused those that it rejected. Accepted is the sum of Acked,
-	// NotWritten, Unknown, Aborted and Pending, except for records whose state changed while the counters were read.
+	// Accepted counts records that Enqueue accepted, Refused those that it rejected. Without a journal, Accepted is the
+	// sum of Acked, NotWritten, Unknown, Aborted and Pending, except for records whose state changed while the counters
+	// were read.
 	Accepted, Refused int64
 	// RefusalTrouble is the reason why the latest rejected record was rejected, or "". For example, the topic does not
 	// exist, the client may not write to it, or the buffer is full. For an error from the application's own code, it
@@ -179,8 +180,8 @@ type MetadataStats struct {
 	MetadataWaitTime               time.Duration
 }
 
-// JournalStats are the statistics of the journal (Config.Journal), or 0 without a journal. With a journal, RecordStats counts
-// attempts: a record that is read from the journal again is accepted again, after it has counted as NotWritten or Unknown.
+// JournalStats are the statistics of the journal (Config.Journal), or 0 without a journal. With a journal, Accepted counts a
+// record each time that it is read for sending. So it may exceed the sum of the outcomes and Pending.
 type JournalStats struct {
 	// JournalRecords is the number of records that are neither in Kafka nor in the subfolder refused yet, JournalBytes the
 	// disk space that the journal uses.

@@ -75,7 +75,7 @@ func (l *Log) Compact(parse func(checkpoint []byte) (SavedCheckpoint, error)) (f
 		case c.completed && !s.compacted && (s.last < s.first || saved.AllFinished(s.first, s.last)):
 			done, failure = l.rewriteWithSurvivors(l.Reader(0), survivingRecords{source: s})
 		case c.stalled:
-			done, failure = l.compactSegment(s, false, drop)
+			done, failure = l.compactSegment(s, c.anyGain, drop)
 		default:
 			continue
 		}
@@ -115,6 +115,8 @@ type compactCandidate struct {
 	completed bool // all of its records have an outcome
 	// stalled is set if it is worth reading. A segment whose records are being sent would be rewritten again and again.
 	stalled bool
+	// anyGain is set if the log is nearly full. Finished records count against their topic's share until they are dropped.
+	anyGain bool
 }
 
 // stragglerDivisor is the share of a segment's records, as a divisor, below which those without an outcome are taken to wait for long if later
@@ -146,8 +148,17 @@ func (l *Log) compactCandidates() (due []compactCandidate, proven uint64) {
 		}
 		records := s.count(0)
 		few := settled < records && (records-settled)*stragglerDivisor <= records
-		c := compactCandidate{s, settled == records, overtaken && few && !s.compacted || now.Sub(w.since) >= stalledAfter}
-		if (settled > w.finished && (c.completed || c.stalled) || records == 0 && !s.compacted) && !now.Before(w.nextScanAt) {
+		c := compactCandidate{
+			segment:   s,
+			completed: settled == records,
+			stalled:   overtaken && few && !s.compacted || now.Sub(w.since) >= stalledAfter,
+			anyGain:   l.isNearlyFullLocked(),
+		}
+
+		mayGain := settled > w.finished || c.anyGain && w.finished > 0
+		isWorthReading := mayGain && (c.completed || c.stalled)
+		isEmpty := records == 0 && !s.compacted
+		if (isWorthReading || isEmpty) && !now.Before(w.nextScanAt) {
 			due = append(due, c)
 		}
 		overtaken = overtaken || settled > 0

@@ -33,6 +33,11 @@ func (l *Log) isCrowdedLocked(size int64) bool {
 	return l.options.SharedByTopics && limit > 0 && !fairshare.Allows(l.mu.bytes, size, limit-l.mu.bytes)
 }
 
+// isNearlyFullLocked reports whether the log is as full as a stuck topic leaves it.
+func (l *Log) isNearlyFullLocked() bool {
+	return l.options.SharedByTopics && l.options.BytesMax > 0 && l.mu.bytes > l.options.BytesMax/8*7
+}
+
 // checkSharesLocked returns an error if a topic of the group would hold more than its share.
 func (l *Log) checkSharesLocked(g RecordGroup, size int64) *FullError {
 	for i := range g.Records {

@@ -32,7 +32,7 @@ func (s *Source) Append(
 			return last, nil
 		}
 		switch full, isFull := errors.AsType[*journal.FullError](err); {
-		case isFull && s.rejectsWhenFull:
+		case isFull && s.rejectsStuck && s.forwarder.WaitReason(group.Records[0].Topic) != nil:
 			err = s.fullError(s.timeout, full)
 		case isFull && room == nil:
 			continue
@@ -78,6 +78,9 @@ func (s *Source) within(ctx context.Context, wait *time.Duration, block func(con
 
 // FullError is why an Append has found no room. It matches the cause that ended its wait.
 type FullError struct {
+	// FreeBytes is the room that the journal had for all topics together.
+	FreeBytes int64
+
 	text  string
 	cause error
 }
@@ -123,7 +126,7 @@ func (s *Source) fullError(cause error, full *journal.FullError) error {
 	if !errors.Is(cause, s.timeout) {
 		text = fmt.Sprintf("%v: %s", cause, text)
 	}
-	return &FullError{text, cause}
+	return &FullError{FreeBytes: full.BytesMax - full.Bytes, text: text, cause: cause}
 }
 
 // waitingText says why a topic's records wait, and what to do.

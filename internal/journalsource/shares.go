@@ -29,6 +29,6 @@ func (s *Source) countLoop() {
 	}
 }
 
-// RejectWhenFull makes Append fail at once if the journal has no room. It must be called before Start. It is for callers that would
-// keep others from appending while they wait.
-func (s *Source) RejectWhenFull() { s.rejectsWhenFull = true }
+// RejectStuckTopicsAtOnce makes Append fail without a wait if the journal has no room for a topic whose records cannot leave. It must
+// be called before Start. It is for callers that would keep others from appending while they wait.
+func (s *Source) RejectStuckTopicsAtOnce() { s.rejectsStuck = true }

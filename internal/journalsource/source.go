@@ -19,11 +19,11 @@ import (
 
 // Source is a forwarder.Source to which this process appends. Its owner calls Prepare, starts the forwarder, and calls Start.
 type Source struct {
-	log             *journal.Log
-	logger          *slog.Logger
-	forwarder       *forwarder.Forwarder
-	timeout         error // see Start
-	rejectsWhenFull bool  // see RejectWhenFull
+	log          *journal.Log
+	logger       *slog.Logger
+	forwarder    *forwarder.Forwarder
+	timeout      error // see Start
+	rejectsStuck bool  // see RejectStuckTopicsAtOnce
 
 	oldest        atomic.Pointer[oldestPending] // see oldestPendingRecord
 	spaceFreed    spaceFreedSignal

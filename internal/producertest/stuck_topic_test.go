@@ -115,8 +115,31 @@ func TestAStuckTopicLeavesRoomInTheJournal(t *testing.T) {
 	}
 }
 
+func TestSentRecordsBetweenStuckOnesDoNotCountAgainstTheirTopic(t *testing.T) {
+	dir := t.TempDir()
+	besideStuckTopic(t, func(t *testing.T, _ *kafkatest.Cluster, open func(omnibus.Config) *omnibus.Producer) {
+		p := open(omnibus.Config{Journal: &journal.Journal{Dir: dir, BytesMax: 8 << 20}})
+		enqueue := func(topic string, bytes int) error {
+			time.Sleep(20 * time.Millisecond)
+			return p.TryEnqueueFunc(t.Context(), omnibus.Record{Topic: topic, Value: make([]byte, bytes)}, nil)
+		}
+
+		for enqueue("short", 40_000) == nil {
+			_ = enqueue("healthy", 9_000) // less than a quarter of each segment
+		}
+		time.Sleep(time.Minute)
+		flood(p, "short")
+		flood(p, "missing")
+
+		time.Sleep(time.Minute)
+		if err := enqueue("healthy", 100); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
 // gauges are the numbers of Stats that describe the present.
-var gauges = strings.Fields(`Pending RequestsInFlight BufferBytes BufferUsedBytes BufferHeldBytes Blocked CallbacksPending MetadataAge
+var gauges = strings.Fields(`Pending RequestsInFlight BufferBytes BufferUsedBytes BufferHeldBytes Blocked BlockedLongest CallbacksPending MetadataAge
 	MetadataWaiting JournalRecords JournalBytes JournalMissing JournalNotes JournalOldestNote ReceiveWindowBytes`)
 
 // counters returns all other numbers of a part of Stats by their paths.

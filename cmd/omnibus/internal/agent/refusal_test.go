@@ -56,13 +56,9 @@ func TestAgent_AStuckTopicLeavesTheOthersRoom(t *testing.T) {
 	r := newRig(t, "--bytes-max", "4194304")
 	r.cluster.Fail(kafkatest.Produce, kerr.NotEnoughReplicas.Code, kafkatest.Always, kafkatest.OnTopic("orders"))
 
-	for _, size := range []int{500_000, 50_000, 5_000, 500} {
-		for status := http.StatusOK; status == http.StatusOK; {
-			status, _ = r.post("orders", strings.Repeat("x", size))
-		}
-	}
+	r.fill("orders")
 	testutil.Eventually(t, "the rejection names the topic and its trouble", func() bool {
-		status, text := r.post("orders", strings.Repeat("x", 500))
+		status, text := r.post("orders", strings.Repeat("x", 1_000))
 		return status == http.StatusServiceUnavailable && strings.Contains(text, "NOT_ENOUGH_REPLICAS") && strings.Contains(text, "orders")
 	})
 
@@ -73,14 +69,50 @@ func TestAgent_AStuckTopicLeavesTheOthersRoom(t *testing.T) {
 	testutil.Eventually(t, "the other topic has its records", func() bool { return len(r.cluster.Records("small")[0]) == 20 })
 }
 
-func TestAgent_FailsItsHealthWhenNoTopicHasRoom(t *testing.T) {
+// stuckRig starts an agent for some topics, with a journal of 1 MiB. No record can be sent.
+func stuckRig(t *testing.T, topics string) *rig {
 	t.Parallel()
-	r := &rig{T: t, cluster: kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("orders", 1)), dir: t.TempDir()}
+	r := &rig{T: t, cluster: kafkatest.Start(t, kafkatest.Nodes(1)), dir: t.TempDir(), topics: topics}
+	for _, topic := range []string{"a", "b", "c", "idle"} {
+		r.cluster.CreateTopic(topic, 1, nil)
+	}
 	r.cluster.Fail(kafkatest.Produce, kerr.NotEnoughReplicas.Code, kafkatest.Always)
 	r.start("--bytes-max", "1048576")
+	return r
+}
 
-	for status := http.StatusOK; status == http.StatusOK; {
-		status, _ = r.post("orders", strings.Repeat("x", 100_000))
+// fill posts to a topic until even a small record is rejected.
+func (r *rig) fill(topic string) {
+	for _, size := range []int{100_000, 10_000, 1_000} {
+		for status := http.StatusOK; status == http.StatusOK; {
+			status, _ = r.post(topic, strings.Repeat("x", size))
+		}
 	}
+}
+
+func TestAgent_FailsItsHealthWhenEachAllowedTopicIsFull(t *testing.T) {
+	r := stuckRig(t, "a,b")
+	r.fill("a")
+	r.awaitHealth(http.StatusOK, `"kind":"journal","topic":"a"`)
+
+	r.fill("b")
 	r.awaitHealth(http.StatusServiceUnavailable, "--bytes-max")
+}
+
+func TestAgent_FailsItsHealthWhenNotEvenAnIdleTopicHasRoom(t *testing.T) {
+	r := stuckRig(t, "*")
+	testutil.Eventually(t, "/health fails", func() bool {
+		for _, topic := range []string{"a", "b", "c"} {
+			r.fill(topic)
+		}
+		status, _ := r.do(http.MethodGet, r.http+"/health", nil)
+		return status == http.StatusServiceUnavailable
+	})
+}
+
+func TestAgent_ABurstOfAHealthyTopicWaitsForRoom(t *testing.T) {
+	r := newRig(t, "--bytes-max", "4194304")
+	for range 100 {
+		r.mustPost("orders", strings.Repeat("x", 100_000))
+	}
 }

@@ -2,6 +2,7 @@ package agent_test
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"io"
 	"net/http"
@@ -24,6 +25,7 @@ type rig struct {
 	*testing.T
 	cluster     *kafkatest.Cluster
 	dir         string
+	topics      string // the value of --topics, if it is not the usual one
 	kafka, http string // the agent's addresses
 	stop        func()
 	log         syncBuffer
@@ -60,7 +62,7 @@ func newRig(t *testing.T, args ...string) *rig {
 func (r *rig) start(args ...string) {
 	r.Helper()
 	args = slices.Concat([]string{
-		"agent", "--dir", r.dir, "--topics", "ord*,compacted,small,missing", "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0",
+		"agent", "--dir", r.dir, "--topics", cmp.Or(r.topics, "ord*,compacted,small,missing"), "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0",
 		"--brokers", r.cluster.Brokers()[0], "-X", "omnibus.close.timeout.ms=50",
 	}, args)
 	ctx, interrupt := context.WithCancelCause(context.Background())

@@ -22,7 +22,7 @@ const (
 	TransferTimeout = 10 * time.Second
 	// IdleTimeout limits the time between two requests. It is Kafka's default.
 	IdleTimeout = 10 * time.Minute
-	// WaitTimeout limits each wait for memory, for a topic's metadata, and for a disk that is behind.
+	// WaitTimeout limits each wait for memory, for a topic's metadata, and for room in the journal.
 	WaitTimeout = 2 * time.Second
 	// SyncTimeout limits the wait for the disk.
 	SyncTimeout = 30 * time.Second

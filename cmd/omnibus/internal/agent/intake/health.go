@@ -13,6 +13,7 @@ import (
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/internal/forwarder"
+	"github.com/omnibus-kafka/omnibus/internal/journalsource"
 	"github.com/omnibus-kafka/omnibus/internal/ratelog"
 )
 
@@ -41,9 +42,16 @@ func replaceFieldsWithFlags(text string) string {
 
 var words cli.ErrorRewriter
 
+// smallRequestBytes is the room without which the journal counts as full for all topics.
+const smallRequestBytes = 4 << 10
+
 // recordFull records that the journal has no room for a topic, and returns the rejection.
-func (s *Store) recordFull(topic string, err error) error {
-	err = TopicBlocked.Errorf("%s", replaceFieldsWithFlags(err.Error()))
+func (s *Store) recordFull(topic string, full *journalsource.FullError) error {
+	if full.FreeBytes < smallRequestBytes {
+		topic = forwarder.AllTopics
+	}
+
+	err := TopicBlocked.Errorf("%s", replaceFieldsWithFlags(full.Error()))
 	s.fullTopics.Store(topic, &journalFailure{err, time.Now(), s.journal.source.Log().Bytes()})
 	return err
 }
@@ -75,15 +83,12 @@ func (s *Store) Err() error {
 	}
 
 	refusals := s.Refusals()
-	if len(refusals) == 0 || refusals[forwarder.AllTopics] != nil {
+	names := s.Topics.Allowed.names()
+	isAccepted := func(topic string) bool { return refusals[topic] == nil }
+	if len(names) == 0 || slices.ContainsFunc(names, isAccepted) {
 		return refusals[forwarder.AllTopics]
 	}
-	for _, topic := range s.Topics.All() {
-		if refusals[topic.Name] == nil {
-			return nil
-		}
-	}
-	return refusals[slices.Min(slices.Collect(maps.Keys(refusals)))]
+	return refusals[names[0]]
 }
 
 // newRejectionCounter returns the metric of CountRejection. Its series exist from the start, or the first rejection would be no increase.

@@ -146,7 +146,7 @@ func (s *Store) enqueue(topic *Topic, records []omnibus.Record, note omnibus.Jou
 		err = rejected.Err
 	}
 	_, isUnsendable := errors.AsType[*idempotence.QueryError](err)
-	_, isFull := errors.AsType[*journalsource.FullError](err)
+	full, isFull := errors.AsType[*journalsource.FullError](err)
 	switch {
 	case errors.Is(err, omnibus.ErrRecordTooLarge):
 		return stored, TooLarge.Errorf("%s", replaceFieldsWithFlags(err.Error()))
@@ -155,7 +155,7 @@ func (s *Store) enqueue(topic *Topic, records []omnibus.Record, note omnibus.Jou
 	case isUnsendable:
 		return stored, TopicBlocked.Errorf("%s", err)
 	case isFull:
-		return stored, s.recordFull(topic.Name, err)
+		return stored, s.recordFull(topic.Name, full)
 	case err != nil:
 		return stored, s.recordFailure(err)
 	}

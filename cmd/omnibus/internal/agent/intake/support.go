@@ -22,7 +22,7 @@ func (j *Journal) Open() (forwarder.Source, error) {
 	source, err := j.Journal.Open()
 	if err == nil {
 		j.source = source.(*journalsource.Source)
-		j.source.RejectWhenFull() // a request that waits holds a workspace, which other topics need
+		j.source.RejectStuckTopicsAtOnce() // a request that waits holds a workspace, which other topics need
 	}
 	return source, err
 }
