@@ -96,6 +96,8 @@ func (q *queue) runPositionAssigner(ctx context.Context, trouble *troubleLog) er
 			return context.Cause(ctx)
 		case err != nil && p.lease.isSessionLost(err):
 			return err
+		case sqlState(err) == sqlStateNoColumn: // the outbox may have been recreated with other columns
+			return err
 		case err != nil:
 			q.lastErr.Store(new(err))
 			trouble.failed(err)

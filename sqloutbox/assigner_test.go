@@ -89,7 +89,7 @@ func TestScanStart_StaysNearTheLastIDOfAnEmptyOutbox(t *testing.T) {
 	t.Parallel()
 	db := pgtest.Start(t).Open()
 	defer db.Close()
-	if err := DefaultTable.Create(t.Context(), db, LayoutRecord); err != nil {
+	if err := DefaultTable.CreateWith(t.Context(), db, CreateOptions{Order: OrderInsert}); err != nil {
 		t.Fatal(err)
 	}
 	p := &positionAssigner{queue: work(t, db), seen: 5000, begin: 5000, nextFullScan: time.Now().Add(time.Hour)}
@@ -160,7 +160,7 @@ func TestReadRows_VisitsNoDeadRowsOfATableThatSeemsEmpty(t *testing.T) {
 		plan += line + "\n"
 		return nil
 	}, []any{&line}, `explain select wanted.n, t.* from {wanted rows} order by n`, "{1}")
-	if err != nil || !strings.Contains(plan, "Index Cond: (id = wanted.wanted_id)") {
+	if err != nil || !strings.Contains(plan, "Index Cond: (COALESCE(omnibus_id, id) = wanted.wanted_id)") {
 		t.Errorf("the plan is\n%s(%v)", plan, err)
 	}
 }

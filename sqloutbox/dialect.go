@@ -12,7 +12,7 @@ import (
 )
 
 // dialect has all that differs between the databases, and between a table of records and one with a view. The dialects are postgres,
-// postgresView, mysql, mysqlView and sqlite.
+// postgresNumbered, postgresView, mysql, mysqlView and sqlite.
 type dialect interface {
 	// phrases returns names in braces, each followed by the text that replaces it in statements. The first of a name counts.
 	// A statement uses its parameters in the order of their numbers, which all drivers accept.
@@ -23,10 +23,12 @@ type dialect interface {
 	idCondition(rows []rowRef) string
 
 	// create creates what is missing of LayoutRecord, and createDebezium of LayoutDebezium. That saves the settings if they are new.
-	create(ctx context.Context, l *lease) error
-	createDebezium(ctx context.Context, l *lease, settings, saved Debezium) error
-	// loadTable gives the lease a dialect with what it must know of an existing outbox, and loadView the one for its view.
+	create(ctx context.Context, l *lease, order Order) error
+	createDebezium(ctx context.Context, l *lease, settings, saved Debezium, order Order) error
+	// loadTable gives the lease a dialect with what it must know of an existing outbox. Then loadRecordColumns gives it the one for
+	// the columns of a table of records, or loadView the one for its view.
 	loadTable(ctx context.Context, l *lease) error
+	loadRecordColumns(ctx context.Context, l *lease) error
 	loadView(ctx context.Context, l *lease, settings Debezium) error
 	identity() tableIdentity
 
@@ -47,6 +49,8 @@ type dialect interface {
 	// readRows calls each for the wanted rows that the table has, in their order. It asks for the first n of them, and may end once
 	// their values have readBytesMax. Of a row whose {row size} is above most, it reads only storedRow.oversize.
 	readRows(ctx context.Context, l *lease, wanted []rowRef, most int64, each func(*storedRow)) (n int, err error)
+	// commitTime returns when a row was committed, or nil if the table does not have that.
+	commitTime(ctx context.Context, l *lease, id int64) (*time.Time, error)
 	// deleteUnchanged deletes those rows that still have their checksums.
 	deleteUnchanged(ctx context.Context, l *lease, tx querier, rows []rowRef) (deleted int, err error)
 	// deleteCountIsReliable reports whether the outbox has no trigger or rule that could count a row as deleted although it stays.
@@ -118,6 +122,7 @@ func standardPhrases(quoted func(ending string) string) []string {
 	return []string{
 		"{table}", quoted(""), "{rows}", quoted(""), "{_relay}", quoted("_relay"), "{_order}", quoted("_order"), "{_refused}", quoted("_refused"),
 		"{_rows}", quoted("_rows"),
+		"{rows r}", quoted("") + " r",
 		"{has_view}", "false",
 		"{serial}", "id",
 		"{as integer}", "as bigint",
@@ -138,8 +143,10 @@ func (standard) formatArray(numbers []int64) string { return formatNumbers(numbe
 func (standard) idCondition([]rowRef) string        { return `id {listed}` }
 func (standard) autocommits() bool                  { return false }
 
-func (standard) loadTable(context.Context, *lease) error                      { return nil }
-func (standard) openWriters(context.Context, *lease) (map[string]bool, error) { return nil, nil }
+func (standard) loadTable(context.Context, *lease) error                       { return nil }
+func (standard) loadRecordColumns(context.Context, *lease) error               { return nil }
+func (standard) commitTime(context.Context, *lease, int64) (*time.Time, error) { return nil, nil }
+func (standard) openWriters(context.Context, *lease) (map[string]bool, error)  { return nil, nil }
 func (standard) remainingHoles(*positionAssigner, []rowRef, bool, time.Time) idHoles {
 	return nil
 }

@@ -32,9 +32,10 @@
 //     relay's lock, because a pooler may give each transaction another session.
 //  7. A statement that succeeds and changes fewer rows than it should is an error (noRowsAffectedError).
 //
-// Rows with the same key are sent in the order of their ids. That order is right if a transaction inserts the event after it
-// has locked or written the business row. A transaction may commit small ids late, so a search for new rows does not skip ids
-// that may still appear (positionAssigner, idHoles).
+// Rows with the same key are sent in the order of their ids. In Postgres, a row's id is a number that it gets as its transaction
+// commits ([OrderCommit]). Elsewhere the order is right if a transaction inserts the event after it has locked or written the business
+// row. A transaction may commit small ids late, so a search for new rows does not skip ids that may still appear
+// (positionAssigner, idHoles).
 //
 // The code: a lease runs the statements, a queue has the positions, and a positionAssigner and readers work on the queue. What differs
 // between the databases, or if there is a view, is in a dialect. The files:
@@ -44,7 +45,7 @@
 //   - A row's way: assigner.go gives it a position in queue.go, reader.go and source.go hand it to the forwarder, checkpoint.go saves
 //     how far that got, and sweep.go deletes it. reject.go moves a rejected row, and revoke.go handles one that others have changed.
 //   - Databases: statements.go, dialect.go, view.go, and postgres.go, mysql.go and sqlite.go. Their files _server.go have sessions and
-//     checks, and _view.go Debezium's layout.
+//     checks, and _view.go Debezium's layout. postgres_order.go numbers rows at commit.
 //
 // An alternative that does not work: sending only rows that are older than the oldest running transaction, in the order of transactions.
 // The transaction that began first may have waited for a lock of the other one, and a long transaction would delay all events.

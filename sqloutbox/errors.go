@@ -40,6 +40,9 @@ var fatalMySQLErrors = regexp.MustCompile(`\bError (1044|1045|1046|1049|1054|113
 // fatalErrorTexts are the errors for which SQLite, PgBouncer and lib/pq return no SQLSTATE.
 var fatalErrorTexts = regexp.MustCompile(`no such table|no such database|SSL is not enabled`)
 
+// sqlStateNoColumn is the SQLSTATE for a column that does not exist.
+const sqlStateNoColumn = "42703"
+
 // sqlState returns the SQLSTATE of a response from Postgres, which all its drivers have, or "".
 func sqlState(err error) string {
 	var response interface{ SQLState() string }

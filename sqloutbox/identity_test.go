@@ -36,7 +36,7 @@ func reuseIDs(t *testing.T, last func(*testing.T, time.Duration)) {
 		"renamed":          `alter table omnibus_outbox rename to old; alter index omnibus_outbox_pkey rename to old_key;` + create,
 		"truncated":        `truncate omnibus_outbox restart identity`,
 		"emptied":          `delete from omnibus_outbox; alter table omnibus_outbox alter id restart`,
-		"with an older id": `select setval('omnibus_outbox_id_seq', (select max(id) from omnibus_outbox))`,
+		"with an older id": `select setval('omnibus_outbox_id_seq', (select max(omnibus_id) from omnibus_outbox))`,
 	} {
 		for _, relay := range []string{"working", "stopped"} {
 			t.Run(name+" relay "+relay, func(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"math"
 	"os"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -33,6 +34,9 @@ const lockClass = 1869442674
 // errTakenOver means that another relay is active now.
 var errTakenOver = errors.New("another relay took over")
 
+// errConverted means that the generation was ended by a conversion of the outbox, not by another relay.
+var errConverted = errors.New("the outbox was converted")
+
 // lease is the right to relay a table. Each lease has a generation: statements of an earlier generation change nothing. Except in
 // SQLite, the relay also holds a lock that ends with the database session, so that another relay need not wait for leaseTimeout
 // if this one was killed. Behind a pooler that shares sessions there is no lock.
@@ -46,16 +50,18 @@ type lease struct {
 	names         *strings.Replacer // see expandSQL
 
 	generation      int64
-	session         *sql.Conn // nil in databases without session locks
-	pooled          bool      // a pooler shares the session with other clients
-	locked          bool      // the session has the lock
-	lockSession     sessionID // the session at the time when it got the lock
-	moreSetup       string    // continues sessionSetupQuery
-	swept           bool      // the earlier relay was of format 1, and has resigned
-	readOnly        bool      // transactions are read-only, and can run on a standby server
-	readUncommitted bool      // transactions of MySQL see rows that are not committed
-	relaxed         bool      // see Relay.RelaxedDurability
-	rowBytesMax     int64     // see sizeLimit
+	version         int        // of the relay's tables, since the takeover
+	session         *sql.Conn  // nil in databases without session locks
+	pooled          bool       // a pooler shares the session with other clients
+	locked          bool       // the session has the lock
+	lockSession     sessionID  // the session at the time when it got the lock
+	moreSetup       string     // continues sessionSetupQuery
+	swept           bool       // the earlier relay was of format 1, and has resigned
+	readOnly        bool       // transactions are read-only, and can run on a standby server
+	readUncommitted bool       // transactions of MySQL see rows that are not committed
+	relaxed         bool       // see Relay.RelaxedDurability
+	rowBytesMax     int64      // see sizeLimit
+	orderWarning    *sync.Once // of the Relay: see reportInsertOrder
 }
 
 // relayState is the state of the active relay, as in the table.
@@ -102,10 +108,11 @@ func (l *lease) loadTables(ctx context.Context) error {
 	return l.dialect.loadTable(ctx, l)
 }
 
-// useView makes the lease read rows through the view, if {_relay} says that the outbox has one.
-func (l *lease) useView(ctx context.Context, hasView bool) error {
+// useLayout makes the lease read rows through the view if {_relay} says that the outbox has one, or else by the columns that the table has.
+// A takeover must call it after it has read the state: a conversion of the table then keeps the takeover from succeeding.
+func (l *lease) useLayout(ctx context.Context, hasView bool) error {
 	if !hasView {
-		return nil
+		return l.dialect.loadRecordColumns(ctx, l)
 	}
 	settings, err := loadDebezium(ctx, l)
 	if err != nil {
@@ -155,7 +162,7 @@ func (l *lease) waitForTakeover(ctx, statements context.Context, standby func(re
 			if err := l.dialect.checkNotReplica(statements, l, l.db); err != nil { // it may have become one while this relay stood by
 				return err
 			}
-			if err := l.useView(statements, now.hasView); err != nil {
+			if err := l.useLayout(statements, now.hasView); err != nil {
 				return err
 			}
 			if err := l.dialect.checkIDsMonotonic(statements, l); err != nil {
@@ -230,6 +237,7 @@ func relayName() string {
 // takeOver begins a generation, unless another relay did so since the state was read.
 func (l *lease) takeOver(ctx context.Context, seen relayState) error {
 	l.generation = seen.generation + 1
+	l.version = max(seen.version, checksumsVersion)
 	beat := int64(0)
 	if !l.locked {
 		beat = firstBeatWithoutLock
@@ -237,7 +245,7 @@ func (l *lease) takeOver(ctx context.Context, seen relayState) error {
 	l.swept = seen.version == 1 && seen.resigned
 	n, err := l.exec(ctx, l.db, `update {_relay} set generation = generation + 1, beat = $1, beat_at = {now}, trouble = '', relay = $2,
 		version = $3 where generation = $4 and beat = $5`,
-		beat, relayName(), formatVersion, seen.generation, seen.beat)
+		beat, relayName(), l.version, seen.generation, seen.beat)
 	if err != nil {
 		return err
 	}
@@ -309,6 +317,12 @@ func (l *lease) updateState(ctx context.Context, on querier, statement string, a
 // lockState locks the row of {_relay}, so that no other relay takes over until the transaction ends.
 func (l *lease) lockState(ctx context.Context, tx querier) error {
 	return l.updateState(ctx, tx, `update {_relay} set generation = generation{touch} where generation = $1`, l.generation)
+}
+
+// wasConverted reports whether the tables have got a newer version since the takeover, which this relay supports.
+func (l *lease) wasConverted(ctx context.Context) bool {
+	now, err := l.readState(ctx)
+	return err == nil && now.version > l.version
 }
 
 // resign records that this relay is no longer active, so that others need not wait for leaseTimeout. If it ends with an

@@ -276,7 +276,13 @@ func (d mysql) schema(t Table) string {
 	return t.replacer(d, "").Replace(strings.Join(append([]string{mysqlRecordTable}, mysqlRelayTables...), ";\n") + ";\n")
 }
 
-func (d mysql) create(ctx context.Context, l *lease) error {
+// errMySQLOrder has no remedy: a lock on the key brings deadlocks, and an insert of several rows takes its ids before such a lock.
+var errMySQLOrder = errors.New("MySQL and MariaDB cannot number events at commit: let programs lock their rows first, and choose the order insert")
+
+func (d mysql) create(ctx context.Context, l *lease, order Order) error {
+	if order == OrderCommit {
+		return errMySQLOrder
+	}
 	if err := l.execEach(ctx, l.db, append([]string{mysqlRecordTable}, mysqlRelayTables...)...); err != nil {
 		return err
 	}

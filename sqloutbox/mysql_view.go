@@ -50,18 +50,37 @@ const (
   {serial} as id,
   concat(<topic>) as topic,
   if(charset(<key>) = 'binary', cast(concat(<key>) as binary), cast(convert(<key> using utf8mb4) as binary)) as "key",
-  <payload> as value,
-  concat(json_object('id', if(charset(concat(<id>)) = 'binary', convert(replace(to_base64(<id>), char(10), '') using utf8mb4),
-    convert(<id> using utf8mb4)))) as headers,
+  <value> as value,
+  concat(<headers>) as headers,
   cast(null as signed) as "partition",
   cast(null as signed) as created_at
 from {table}`
+	mysqlIDHeader = `json_object('id', if(charset(concat(<id>)) = 'binary', convert(replace(to_base64(<id>), char(10), '') using utf8mb4),
+    convert(<id> using utf8mb4)))`
+	// mysqlPayloadOrTombstone finds text that has only characters up to the space, which Java's trim removes.
+	mysqlPayloadOrTombstone = `if(charset(<payload>) <> 'binary'
+    and convert(<payload> using utf8mb4) not regexp convert(concat('[^', char(1), '- ]') using utf8mb4), null, <payload>)`
+	// mysqlTraceHeader is a member of a JSON object with the property <name>, or null. It has no backslash, whose meaning in a literal
+	// depends on sql_mode. A property escapes with it, so char(1) stands in for an escaped one while the others are removed.
+	mysqlTraceHeader = `'<name>', nullif(replace(replace(replace(
+      substring(regexp_substr(convert(<tracing> using utf8mb4), '(?m)^<name>=[ -~]*'), length('<name>=') + 1),
+      char(92, 92 using utf8mb4), char(1 using utf8mb4)), char(92 using utf8mb4), ''), char(1 using utf8mb4), char(92 using utf8mb4)), '')`
 )
 
 // mysqlDebeziumDDL returns the statements for the table and for its view.
 func mysqlDebeziumDDL(settings Debezium) (table, view string) {
-	return settings.tableDDL("char(36) not null default (uuid()) primary key", "json") + mysqlOptions,
-		strings.Replace(settings.complete(mysqlDebeziumView), "<topic>", strings.Join(settings.topicParts(), ", "), 1)
+	value := "<payload>"
+	if settings.TombstoneOnEmptyPayload {
+		value = mysqlPayloadOrTombstone
+	}
+	headers := mysqlIDHeader
+	if settings.TracingColumn != "" { // a patch leaves out its nulls
+		headers = "json_merge_patch(" + headers + ", json_object(" + forTraceHeaders(mysqlTraceHeader) + "))"
+	}
+
+	table = settings.tableDDL("char(36) not null default (uuid()) primary key", "json") + mysqlOptions
+	view = settings.complete(mysqlDebeziumView, strings.Join(settings.topicParts(), ", "), value, headers)
+	return table, view
 }
 
 func (d mysql) debeziumSchema(t Table, settings Debezium) string {
@@ -79,7 +98,10 @@ func (d mysql) debeziumSchema(t Table, settings Debezium) string {
 }
 
 // createDebezium has steps that check whether they are still needed, because each statement commits by itself.
-func (d mysql) createDebezium(ctx context.Context, l *lease, settings, saved Debezium) (err error) {
+func (d mysql) createDebezium(ctx context.Context, l *lease, settings, saved Debezium, order Order) (err error) {
+	if order == OrderCommit {
+		return errMySQLOrder
+	}
 	if err := checkDebeziumColumns(ctx, l, settings.RouteColumn, settings.PayloadColumn); err != nil { // for the mysqlMarker
 		return err
 	}

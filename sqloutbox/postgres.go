@@ -14,6 +14,9 @@ func (postgres) phrases(t Table) []string {
 		"{regclass}", quoteLiteral(t.quotedName("")) + "::regclass",
 		"{view}", quoteLiteral(t.quotedName("_rows")),
 		"{_text}", t.quotedName("_text"),
+		"{_number}", t.quotedName("_number"),
+		"{number function}", quoteLiteral(t.quotedName("_number")),
+		"{row id}", "id",
 		"{checksum}", postgresChecksum(`key`, `hash_array_extended(array[value], 4) # hashtextextended(coalesce(headers::text, '') collate "C", 5)
 			# hash_array_extended(array[created_at], 6)`),
 		"{id}", "bigint generated always as identity primary key",
@@ -103,15 +106,18 @@ const textTrigger = `do $do$ begin
 end $do$;
 `
 
-func (d postgres) schema(t Table) string {
-	return t.replacer(d, "").Replace(recordTableDDL + textTrigger + relayTables)
+func (d postgres) schema(t Table, order Order) string {
+	return t.replacer(d, "").Replace(recordTableDDL + textTrigger + relayTables + postgresOrderScript(order))
 }
 
 // postgresCreateLock precedes a schema, because "if not exists" fails if another process creates the table at the same time.
 var postgresCreateLock = fmt.Sprintf(`select pg_advisory_xact_lock(%d)`, lockClass)
 
-func (d postgres) create(ctx context.Context, l *lease) error {
-	return execScript(ctx, l.db, postgresCreateLock, d.schema(l.Table))
+// postgresCreateIsolation lets a schema update the row of {_relay} while a relay does.
+const postgresCreateIsolation = `set transaction isolation level read committed`
+
+func (d postgres) create(ctx context.Context, l *lease, order Order) error {
+	return execScript(ctx, l.db, postgresCreateIsolation, postgresCreateLock, d.schema(l.Table, order))
 }
 
 // openWriters looks for the lock that an insert takes of the table or of a partition. Other locks do not matter.
@@ -148,13 +154,18 @@ func (postgres) isUnchanged(ctx context.Context, l *lease, after int64, _ idHole
 }
 
 func (postgres) deleteUnchanged(ctx context.Context, l *lease, tx querier, rows []rowRef) (deleted int, err error) {
+	return postgresDeleteUnchanged(ctx, l, tx, rows, "{rows}", "id")
+}
+
+// postgresDeleteUnchanged is dialect.deleteUnchanged for a table or a view, given the expression for a row's id there.
+func postgresDeleteUnchanged(ctx context.Context, l *lease, tx querier, rows []rowRef, from, id string) (deleted int, err error) {
 	sums := make([]int64, len(rows))
 	for i, r := range rows {
 		sums[i] = int64(r.sum)
 	}
 	// "is true" keeps Postgres from planning a join, which takes quadratic time if its statistics say that the table is empty.
-	return l.exec(ctx, tx, `delete from {rows} where id {listed} and {same}
-		and ((id, {checksum}) in (select * from unnest($1::bigint[], $2::bigint[]))) is true`, l.idListArgument(rows), l.dialect.formatArray(sums))
+	return l.exec(ctx, tx, `delete from `+from+` where `+id+` {listed} and {same}
+		and ((`+id+`, {checksum}) in (select * from unnest($1::bigint[], $2::bigint[]))) is true`, l.idListArgument(rows), l.dialect.formatArray(sums))
 }
 
 func (postgres) deleteCountIsReliable(ctx context.Context, l *lease, tx querier) (bool, error) {

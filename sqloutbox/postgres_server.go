@@ -107,10 +107,14 @@ func explainPreparedStatementError(err error) error {
 		"or max_prepared_statements in PgBouncer 1.21 or newer (%w)", err)}
 }
 
-func (d postgres) periodicChecks(*queue) []periodicCheck {
+func (d postgres) periodicChecks(q *queue) []periodicCheck {
+	reportOrder := func(ctx context.Context, _ *lease, on connection) (string, error) {
+		return "", d.reportInsertOrder(ctx, q, on)
+	}
 	return []periodicCheck{
 		{run: d.checkNoCascade}, {d.rowSecurityWarning, riskUnsent}, {d.unloggedWarning, "rows may be lost or sent twice"},
 		{d.subscriberWarning, riskTwice}, {d.hiddenTableWarning, riskUnsent}, {d.cyclingIDsWarning, "rows may be sent out of order"},
+		{run: reportOrder},
 	}
 }
 

@@ -24,6 +24,7 @@ func (d postgresView) phrases(t Table) []string {
 	table, hash := t.quotedName(""), `hashtextextended(concat_ws(' ', `+strings.Join(d.eventColumns, ", ")+`) collate "C", 7)`
 	return slices.Concat([]string{
 		"{serial}", "omnibus_id",
+		"{row id}", "omnibus_id",
 		"{_ids}", t.quotedName("_ids"),
 		"{ids}", quoteLiteral(t.quotedName("_ids")),
 		"{wanted rows}", postgresWantedRows(t.quotedName("_rows")),
@@ -67,26 +68,48 @@ const postgresDebeziumView = `do $do$ begin
       when 'character' then convert_to(nullif(concat(<key>), ''), 'UTF8') -- a cast would remove the padding
       else convert_to(<key>::text, 'UTF8') end as key,
     case pg_typeof(coalesce(<payload>, null))::text when 'bytea' then <payload>::text::bytea
-      else convert_to(<payload>::text, 'UTF8') end as value,
-    case pg_typeof(coalesce(<id>, null))::text when 'bytea' then json_build_object('id', replace(encode(<id>::text::bytea, 'base64'), chr(10), ''))
-      else json_build_object('id', <id>) end as headers,
+      else convert_to(<value>, 'UTF8') end as value,
+    <headers> as headers,
     null::integer as partition,
     null::timestamptz as created_at
   from {table};
 end $do$;
 `
 
-func (postgres) debeziumSchema(t Table, settings, saved Debezium) string {
-	view := strings.Replace(settings.complete(postgresDebeziumView), "<topic>", strings.Join(settings.topicParts(), "::text || ")+"::text", 1)
-	script := settings.tableDDL("uuid primary key default gen_random_uuid()", "jsonb") + ";\n" + postgresAddSerial + view + postgresGuard + relayTables
+const (
+	postgresIDHeader = `case pg_typeof(coalesce(<id>, null))::text
+      when 'bytea' then json_build_object('id', replace(encode(<id>::text::bytea, 'base64'), chr(10), ''))
+      else json_build_object('id', <id>) end`
+	// postgresPayloadOrTombstone finds text that has only characters up to the space, which Java's trim removes.
+	postgresPayloadOrTombstone = `case when <payload>::text collate "C" ~ E'[^\\x01- ]' then <payload>::text end`
+	// postgresTraceHeader is a member of a JSON object with the property <name>, or null.
+	postgresTraceHeader = `'<name>', nullif(regexp_replace(substring(<tracing>::text from '(?n)^<name>=([ -~]*)'), E'\\\\(.)', E'\\1', 'g'), '')`
+)
+
+// postgresDebeziumViewDDL returns the statement for the view.
+func postgresDebeziumViewDDL(settings Debezium) string {
+	value := "<payload>::text"
+	if settings.TombstoneOnEmptyPayload {
+		value = postgresPayloadOrTombstone
+	}
+	headers := postgresIDHeader
+	if settings.TracingColumn != "" {
+		headers = "((" + headers + ")::jsonb || jsonb_strip_nulls(jsonb_build_object(" + forTraceHeaders(postgresTraceHeader) + ")))::json"
+	}
+	return settings.complete(postgresDebeziumView, strings.Join(settings.topicParts(), "::text || ")+"::text", value, headers)
+}
+
+func (postgres) debeziumSchema(t Table, settings, saved Debezium, order Order) string {
+	script := settings.tableDDL("uuid primary key default gen_random_uuid()", "jsonb") + ";\n"
+	script += postgresAddSerial + postgresDebeziumViewDDL(settings) + postgresGuard + relayTables
 	if settings != saved {
 		script += "alter table {_relay} add column if not exists debezium text;\n" + settings.saveStatement() + ";\n"
 	}
-	return t.replacer(postgresView{}, "").Replace(script)
+	return t.replacer(postgresView{}, "").Replace(script + postgresOrderScript(order))
 }
 
-func (d postgres) createDebezium(ctx context.Context, l *lease, settings, saved Debezium) error {
-	return execScript(ctx, l.db, postgresCreateLock, d.debeziumSchema(l.Table, settings, saved))
+func (d postgres) createDebezium(ctx context.Context, l *lease, settings, saved Debezium, order Order) error {
+	return execScript(ctx, l.db, postgresCreateIsolation, postgresCreateLock, d.debeziumSchema(l.Table, settings, saved, order))
 }
 
 func (d postgresView) reinsert(ctx context.Context, l *lease, tx querier, ids []int64, keepTimestamps bool) error {

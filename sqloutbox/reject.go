@@ -24,12 +24,12 @@ const (
 		coalesce(r.created_at, {now}) as created_at, `
 	// rejectRowsQuery selects the given rows, with a reason.
 	rejectRowsQuery = rejectedColumns + `cast($2 {as text}) as error
-		from {rows} r cross join (select 1 from {_relay} where generation = $3 {locked}) working
+		from {rows r} cross join (select 1 from {_relay} where generation = $3 {locked}) working
 		where r.id {listed} and {same}`
 	// holdRowsQuery selects those of the given rows that follow one of the given rejected rows with the same key. Its partition
 	// argument selects rows that name that partition, rows that name none (-1), or all (anyPartition).
 	holdRowsQuery = rejectedColumns + `replace('` + heldReason + `# of its key, which was rejected', '#', cast(f.id {as text})) as error
-		from {rows} r join {_refused} f on ` + sameKey + ` and f.id < r.id
+		from {rows r} join {_refused} f on ` + sameKey + ` and f.id < r.id
 			cross join (select 1 from {_relay} where generation = $4 {locked}) working
 		where r.id {listed} and f.id {also listed} and cast($3 {as integer}) in (coalesce(r.partition, -1), -2) and {same}`
 	anyPartition = -2
@@ -338,7 +338,7 @@ func (q *queue) checkLowerIDsLocked(ctx context.Context, rows []rowRef) error {
 	lowest := slices.MinFunc(rows, func(a, b rowRef) int { return cmp.Compare(a.id, b.id) }).id
 	err := q.lease.queryRow(ctx, q.lease.db, []any{&later, &undated},
 		`select min(case when {created of r} > f.refused_at then r.id end), min(case when r.created_at is null then r.id end)
-		from {rows} r join {_refused} f on `+sameKey+` and f.id > r.id where r.id {listed} and f.id > $2`, q.lease.idListArgument(rows), lowest)
+		from {rows r} join {_refused} f on `+sameKey+` and f.id > r.id where r.id {listed} and f.id > $2`, q.lease.idListArgument(rows), lowest)
 	switch {
 	case err != nil:
 		return err

@@ -181,7 +181,7 @@ func TestRowsBehindARefusedOneAreHeldOneByOneWhereKeysWereIgnored(t *testing.T) 
 				t.Fatalf("the second row is not held: %v", err)
 			}
 			moved := 0
-			if err := db.QueryRow(`select count(*) from omnibus_outbox_refused where id > 2`).Scan(&moved); err != nil {
+			if err := db.QueryRow(`select count(*) from omnibus_outbox_refused where id > 6`).Scan(&moved); err != nil {
 				t.Fatal(err)
 			}
 			if moved != want {

@@ -6,6 +6,7 @@ import (
 	"database/sql"
 	"errors"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -35,6 +36,8 @@ type Relay struct {
 	working  atomic.Bool
 	// generation is that of the last lease. A later one is not higher only if the database has gone back.
 	generation atomic.Int64
+	// orderWarning outlasts leases, so that it is logged once.
+	orderWarning sync.Once
 }
 
 const (
@@ -68,6 +71,9 @@ func (r *Relay) Run(ctx context.Context) error {
 		err := explainPreparedStatementError(r.runLease(ctx, table, log, trouble))
 		if ctx.Err() != nil {
 			return nil
+		}
+		if errors.Is(err, errConverted) {
+			continue
 		}
 		wait := time.Duration(0)
 		if isFatal(err) || r.producer.Load() == nil && isFatalDBError(err) {
@@ -154,6 +160,7 @@ func (r *Relay) runLease(ctx context.Context, table Table, log *slog.Logger, tro
 	}
 	defer l.close()
 	l.rowBytesMax = requestBytesMax(r.Config)
+	l.orderWarning = &r.orderWarning
 	defer func() {
 		stop(nil) // limits the time for resign
 		lastErr := ""
@@ -199,7 +206,10 @@ func (r *Relay) runLease(ctx context.Context, table Table, log *slog.Logger, tro
 		cancel()
 	}
 	p.Shutdown(last) // records without an outcome are left to the next relay
-	if ctx.Err() != nil || isFatal(err) {
+	if errors.Is(err, errTakenOver) && l.wasConverted(statements) {
+		err = errConverted
+	}
+	if ctx.Err() != nil || isFatal(err) || errors.Is(err, errConverted) {
 		log.Info("stopped relaying", "relay", relayName(), "generation", l.generation)
 	} else {
 		log.Warn("lost the lease", "relay", relayName(), "generation", l.generation, "error", err)

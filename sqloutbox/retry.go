@@ -35,7 +35,7 @@ func (t Table) Retry(ctx context.Context, db *sql.DB, o RetryOptions) (moved, le
 	}
 	state, err := l.readState(ctx)
 	if err == nil {
-		err = cmp.Or(l.dialect.checkNotReplica(ctx, l, db), l.useView(ctx, state.hasView))
+		err = cmp.Or(l.dialect.checkNotReplica(ctx, l, db), l.useLayout(ctx, state.hasView))
 	}
 	if err != nil {
 		return 0, 0, err
@@ -64,7 +64,7 @@ func (t Table) Retry(ctx context.Context, db *sql.DB, o RetryOptions) (moved, le
 
 // selectRows returns the ids of the rows to move, in order. It reads both tables in one statement, because a relay may be moving rows.
 func (o RetryOptions) selectRows(ctx context.Context, l *lease, tx querier) (ids []int64, left int, err error) {
-	waiting := `exists (select 1 from {rows} r where ` + sameKey + ` and {is event})`
+	waiting := `exists (select 1 from {rows r} where ` + sameKey + ` and {is event})`
 	if o.Unordered {
 		waiting = `false`
 	}

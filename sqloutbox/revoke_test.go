@@ -144,8 +144,8 @@ func TestNoRowFollowsAnUpdatedOnePastARowThatMayBeSent(t *testing.T) {
 	}
 	execute(t, db, `update omnibus_outbox set value = 'new' where id = 1`)
 	readKeys(t, q)
-	if len(q.mu.revoked) != 2 || q.mu.revoked[0].id != 1 || q.mu.revoked[1].id != 4 {
-		t.Errorf("revoked are %v, want the rows 1 and 4", q.mu.revoked)
+	if len(q.mu.revoked) != 2 || q.mu.revoked[0].id != 11 || q.mu.revoked[1].id != 14 {
+		t.Errorf("revoked are %v, want the rows 11 and 14", q.mu.revoked)
 	}
 	execute(t, db, `insert into omnibus_outbox (topic, key) values ('orders', 'k')`)
 	next := q.State().Next

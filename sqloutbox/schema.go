@@ -1,16 +1,21 @@
 package sqloutbox
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 )
 
-// formatVersion is the version of the relay's tables. A relay rejects newer ones, and upgrades older ones. Version 2 added
-// the checksums to the pages.
-const formatVersion = 2
+// formatVersion is the newest version of the relay's tables. A relay rejects newer ones. Version 2 added the checksums to the pages.
+// Version 3 added omnibus_id to a table of records, and two settings of Debezium. Tables get it only with one of these.
+const formatVersion = 3
+
+// checksumsVersion is the version to which a relay upgrades older tables.
+const checksumsVersion = 2
 
 // Layout selects the columns of an outbox table.
 type Layout string
@@ -23,6 +28,41 @@ const (
 	// a transaction fail that deletes its own event. For other names than the default ones, see [Debezium].
 	LayoutDebezium Layout = "debezium"
 )
+
+// Order selects the order in which the events of different transactions are sent. The zero value keeps the order that was last
+// chosen for a table. If none was, it is OrderCommit in Postgres, and OrderInsert in MySQL and MariaDB. In SQLite both are the same.
+type Order string
+
+const (
+	// OrderCommit numbers events as their transactions commit, so the statements of a transaction may have any order. It costs an
+	// update of each event. MySQL and MariaDB do not have it.
+	OrderCommit Order = "commit"
+	// OrderInsert numbers events as they are inserted. A transaction must lock or write the row that an event is about before that.
+	OrderInsert Order = "insert"
+)
+
+// CreateOptions are the choices of `omnibus relay init`. The zero value is a table of records.
+type CreateOptions struct {
+	// Layout selects the columns of the outbox.
+	Layout Layout
+	// Debezium has the router's settings for [LayoutDebezium], as for [Table.CreateDebezium].
+	Debezium Debezium
+	// Order is the order of events. It is saved, and existing tables are converted to it.
+	Order Order
+}
+
+// Validate returns an error if a field has a value that is not allowed.
+func (o CreateOptions) Validate() error {
+	switch {
+	case o.Layout != LayoutRecord && o.Layout != LayoutDebezium:
+		return fmt.Errorf("the layout is %q: want LayoutRecord or LayoutDebezium", o.Layout)
+	case o.Layout != LayoutDebezium && o.Debezium != Debezium{}:
+		return errors.New("the settings of Debezium's router need LayoutDebezium")
+	case o.Order != "" && o.Order != OrderCommit && o.Order != OrderInsert:
+		return fmt.Errorf("the order is %q: want %s or %s", o.Order, OrderCommit, OrderInsert)
+	}
+	return o.Debezium.Validate()
+}
 
 // recordTableDDL is the outbox of LayoutRecord. Ids are always generated: a row that was inserted with the id of a finished row
 // would count as finished.
@@ -71,13 +111,23 @@ create table if not exists {_refused} (
 );
 `
 
-// Schema returns the statements that create the outbox in Postgres, and the relay's tables. They do not change existing tables,
-// except that a table of [LayoutDebezium] gets the additional column and the triggers.
-func (t Table) Schema(l Layout) string {
-	if d := (Debezium{}).withDefaults(); l == LayoutDebezium {
-		return postgres{}.debeziumSchema(t, d, d)
+// Schema returns the statements that create the outbox in Postgres, and the relay's tables. Existing tables get what they lack: the
+// columns and the trigger of [OrderCommit], and those of [LayoutDebezium].
+func (t Table) Schema(l Layout) string { return t.postgresSchema(CreateOptions{Layout: l}) }
+
+// SchemaWith is like [Table.Schema], with all options. It fails if they are not valid.
+func (t Table) SchemaWith(o CreateOptions) (string, error) {
+	if err := o.Validate(); err != nil {
+		return "", err
 	}
-	return postgres{}.schema(t)
+	return t.postgresSchema(o), nil
+}
+
+func (t Table) postgresSchema(o CreateOptions) string {
+	if o.Layout == LayoutDebezium {
+		return postgres{}.debeziumSchema(t, o.Debezium.withDefaults(), Debezium{}.withDefaults(), o.Order)
+	}
+	return postgres{}.schema(t, o.Order)
 }
 
 // Schema returns the statements that create the outbox and the relay's tables. Those for [LayoutDebezium] can run only once, and
@@ -90,35 +140,55 @@ func (t MySQLTable) Schema(l Layout) string {
 	return mysql{}.schema(t.table)
 }
 
-// Create creates the tables of Schema, in Postgres, MySQL, MariaDB or SQLite.
-func (t Table) Create(ctx context.Context, db *sql.DB, layout Layout) error {
-	if layout == LayoutDebezium {
-		return t.CreateDebezium(ctx, db, Debezium{})
+// SchemaWith is like [MySQLTable.Schema], with all options. It fails if they are not valid, or have [OrderCommit].
+func (t MySQLTable) SchemaWith(o CreateOptions) (string, error) {
+	switch err := o.Validate(); {
+	case err != nil:
+		return "", err
+	case o.Order == OrderCommit:
+		return "", errMySQLOrder
+	case o.Layout == LayoutDebezium:
+		return mysql{}.debeziumSchema(t.table, o.Debezium.withDefaults()), nil
 	}
-	return t.create(ctx, db, func(l *lease) error {
-		// A table with other columns is rejected before the relay's tables record its layout.
-		columns := existingColumns(ctx, l, "{table}")
-		if name := missingColumn(columns, "topic", "value"); name != "" && existingColumns(ctx, l, "{_relay}") == nil {
-			return fmt.Errorf("it has no column %s, which this layout needs: choose the layout that fits its columns (%s) with "+
-				"omnibus relay init --layout", name, strings.Join(columns, ", "))
-		}
-		return l.dialect.create(ctx, l)
-	})
+	return mysql{}.schema(t.table), nil
 }
 
-// create calls steps with the dialect of the database.
-func (t Table) create(ctx context.Context, db *sql.DB, steps func(*lease) error) error {
-	if err := t.Validate(); err != nil {
+// Create creates the tables of Schema, in Postgres, MySQL, MariaDB or SQLite.
+func (t Table) Create(ctx context.Context, db *sql.DB, layout Layout) error {
+	return t.CreateWith(ctx, db, CreateOptions{Layout: layout})
+}
+
+// CreateWith is like [Table.Create], with all options. Programs may write to an outbox while its [Order] is changed. That needs the
+// table's owner, and fails if another transaction keeps the table locked for two seconds.
+func (t Table) CreateWith(ctx context.Context, db *sql.DB, o CreateOptions) (err error) {
+	if err := cmp.Or(t.Validate(), o.Validate()); err != nil {
 		return err
 	}
 	l := &lease{Table: t, db: db}
 	if err := l.detectDialect(ctx); err != nil {
 		return err
 	}
-	if err := steps(l); err != nil {
+
+	if o.Layout == LayoutDebezium {
+		err = l.createDebezium(ctx, o.Debezium, o.Order)
+	} else {
+		err = l.createRecordTable(ctx, o.Order)
+	}
+	if err != nil {
 		return fmt.Errorf("create %s: %w", t, err)
 	}
 	return nil
+}
+
+// createRecordTable creates what is missing of LayoutRecord. A table with other columns is rejected before the relay's tables record
+// its layout.
+func (l *lease) createRecordTable(ctx context.Context, order Order) error {
+	columns := existingColumns(ctx, l, "{table}")
+	if name := missingColumn(columns, "topic", "value"); name != "" && existingColumns(ctx, l, "{_relay}") == nil {
+		return fmt.Errorf("it has no column %s, which this layout needs: choose the layout that fits its columns (%s) with "+
+			"omnibus relay init --layout", name, strings.Join(columns, ", "))
+	}
+	return l.dialect.create(ctx, l, order)
 }
 
 // execScript runs scripts in one transaction, without the relay's settings.

@@ -74,11 +74,13 @@ func (sqlite) raiseLastID(ctx context.Context, l *lease, tx querier) error {
 
 var errSQLiteView = fmt.Errorf("the layout %s is for Postgres and MySQL, but this is SQLite", LayoutDebezium)
 
-func (sqlite) create(ctx context.Context, l *lease) error {
+func (sqlite) create(ctx context.Context, l *lease, _ Order) error {
 	return execScript(ctx, l.db, l.expandSQL(recordTableDDL+relayTables))
 }
 
-func (sqlite) createDebezium(context.Context, *lease, Debezium, Debezium) error { return errSQLiteView }
+func (sqlite) createDebezium(context.Context, *lease, Debezium, Debezium, Order) error {
+	return errSQLiteView
+}
 
 func (sqlite) loadView(context.Context, *lease, Debezium) error { return errSQLiteView }
 func (sqlite) connect(context.Context, *lease) (string, error)  { return "", nil }

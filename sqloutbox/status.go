@@ -29,11 +29,14 @@ type Status struct {
 
 // Row is a row of the outbox.
 type Row struct {
-	// ID and Topic are columns of the row.
-	ID    int64  `json:"id"`
+	// ID is the row's number: its column omnibus_id if it has one, or else its id.
+	ID int64 `json:"id"`
+	// Topic is the topic of its record.
 	Topic string `json:"topic"`
 	// CreatedAt is the record's timestamp, by default when the row's transaction began. It is nil if the table does not have it.
 	CreatedAt *time.Time `json:"created_at"`
+	// CommittedAt is since when the row waits, by the database's clock. It is nil unless the row was numbered at commit ([OrderCommit]).
+	CommittedAt *time.Time `json:"committed_at"`
 }
 
 // Status reads the status from the database.
@@ -57,7 +60,7 @@ func (t Table) Status(ctx context.Context, db *sql.DB) (s Status, err error) {
 	}
 	var oldest Row
 	created := sql.NullInt64{}
-	if err := l.useView(ctx, hasView); err != nil {
+	if err := l.useLayout(ctx, hasView); err != nil {
 		return s, err
 	}
 	if s.Trouble == "" {
@@ -74,9 +77,20 @@ func (t Table) Status(ctx context.Context, db *sql.DB) (s Status, err error) {
 	if errors.Is(err, sql.ErrNoRows) {
 		return s, nil
 	}
-	if created.Valid {
-		oldest.CreatedAt = new(time.UnixMilli(created.Int64).UTC())
+	if err != nil {
+		return s, err
 	}
+
 	s.Oldest = &oldest
+	oldest.CreatedAt = timeOrNil(created)
+	oldest.CommittedAt, err = l.dialect.commitTime(ctx, l, oldest.ID)
 	return s, err
+}
+
+// timeOrNil converts milliseconds since 1970.
+func timeOrNil(millis sql.NullInt64) *time.Time {
+	if !millis.Valid {
+		return nil
+	}
+	return new(time.UnixMilli(millis.Int64).UTC())
 }

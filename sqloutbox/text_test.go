@@ -43,7 +43,7 @@ func TestTextIsRejectedIfTheTriggerDoesNotRun(t *testing.T) {
 	}
 }
 
-func TestCreateLeavesATableWithoutTextColumnsAsItIs(t *testing.T) {
+func TestCreateAddsNoTextColumnsToATable(t *testing.T) {
 	t.Parallel()
 	o := newOutbox(t)
 	tables, err := os.ReadFile("testdata/format-1.sql")
@@ -53,8 +53,8 @@ func TestCreateLeavesATableWithoutTextColumnsAsItIs(t *testing.T) {
 	o.exec(string(tables))
 	o.create()
 	o.exec(`insert into omnibus_outbox (topic, value) values ('orders', convert_to('{}', 'UTF8'))`)
-	if columns := o.count(`information_schema.columns where table_name = 'omnibus_outbox'`); columns != 7 {
-		t.Errorf("the table has %d columns, want 7", columns)
+	if columns := o.count(`information_schema.columns where table_name = 'omnibus_outbox' and column_name like '%text'`); columns != 0 {
+		t.Errorf("the table has %d text columns", columns)
 	}
 }
 

@@ -70,6 +70,12 @@ func (l *logged) has(text string) bool {
 	return strings.Contains(l.text.String(), text)
 }
 
+func (l *logged) count(text string) int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return strings.Count(l.text.String(), text)
+}
+
 func (l *logged) logger() *slog.Logger { return slog.New(slog.NewTextHandler(l, nil)) }
 
 // toFormat1 removes the checksums, and so leaves the tables as a relay of format 1 did.
@@ -92,7 +98,11 @@ func TestRowsWhoseTopicIsCorrectedAreSent(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			o := &outbox{T: t, db: openOther(t, server)}
-			o.create()
+			if slices.Contains(stopped, toFormat1) {
+				o.createInInsertOrder()
+			} else {
+				o.create()
+			}
 			topics, log := kafkatest.Start(t, kafkatest.Topic("orders", 2)), new(logged)
 			r := &sqloutbox.Relay{Config: omnibus.Config{Brokers: topics.Brokers(), Logger: log.logger()}}
 			o.exec(insertNumbers("orders", 1, 10), insertNumbers("ordres", 11, 6000), insertNumbers("orders", 6001, 6010))
@@ -163,7 +173,7 @@ func TestRowsThatChangeDuringAnOutageAreSentAsTheyAre(t *testing.T) {
 func TestARowBelowTheSentIDsIsReported(t *testing.T) {
 	t.Parallel()
 	o := newOutbox(t)
-	o.create()
+	o.createInInsertOrder()
 	log := new(logged)
 	defer o.run(&sqloutbox.Relay{Config: omnibus.Config{Logger: log.logger()}})()
 	for range 2 {
@@ -384,5 +394,5 @@ func TestView_ThatOmitsARowIsReported(t *testing.T) {
 	o.exec(sqloutbox.DefaultTable.Schema(sqloutbox.LayoutDebezium), replaceView(`aggregatetype::text`, `aggregateid`, `null::json`)+` where type <> 'draft'`,
 		`insert into omnibus_outbox (aggregatetype, aggregateid, type) values ('orders', 'k', 'draft')`)
 	defer o.relay()()
-	o.awaitTrouble("the view omits row 1")
+	o.awaitTrouble("the view omits row 2")
 }

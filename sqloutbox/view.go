@@ -43,7 +43,7 @@ func literalList(texts ...string) string {
 
 // viewPhrases returns the phrases that a view changes in every database.
 func viewPhrases(quoted func(ending string) string) []string {
-	return []string{"{rows}", quoted("_rows"), "{has_view}", "true"}
+	return []string{"{rows}", quoted("_rows"), "{rows r}", quoted("_rows") + " r", "{has_view}", "true"}
 }
 
 // eventExpression returns a hash of the eventColumns for a row of the view.
@@ -225,7 +225,12 @@ func (v view) columnValue(c tableColumn, r viewRecord) (value []byte, known bool
 	before, after, routed := strings.Cut(v.settings.TopicPattern, routedByValue)
 	switch {
 	case strings.EqualFold(c.name, v.settings.PayloadColumn):
+		if r.value == nil && v.settings.TombstoneOnEmptyPayload && c.required {
+			return []byte{}, true
+		}
 		return r.value, true
+	case strings.EqualFold(c.name, v.settings.TracingColumn):
+		return tracingProperties(r.headers), true
 	case strings.EqualFold(c.name, v.settings.KeyColumn):
 		return r.key, true
 	case strings.EqualFold(c.name, v.settings.RouteColumn) && routed:
@@ -243,6 +248,18 @@ func (v view) columnValue(c tableColumn, r viewRecord) (value []byte, known bool
 		return headers[i].Value, true
 	}
 	return nil, false
+}
+
+// tracingProperties returns the traceHeaders among headers as Java's properties.
+func tracingProperties(encoded []byte) []byte {
+	headers, _ := decodeHeaders(encoded)
+	properties := []byte{}
+	for _, h := range headers {
+		if slices.Contains(traceHeaders, h.Key) {
+			properties = fmt.Appendf(properties, "%s=%s\n", h.Key, bytes.ReplaceAll(h.Value, []byte(`\`), []byte(`\\`)))
+		}
+	}
+	return properties
 }
 
 // difference returns a column in which two records differ, or "". A column of JSON may have reformatted a corrected value.

@@ -21,6 +21,7 @@ const layoutRecord = "record"
 type initOptions struct {
 	Database
 	layout   string
+	order    string
 	debezium sqloutbox.Debezium
 	print    bool
 }
@@ -30,11 +31,14 @@ func newCmdInit(f *cli.Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "init DATABASE",
 		Short: "Create the outbox table and the relay's own tables",
-		Long: `Create the outbox table and the relay's own tables. Existing tables are not changed,
-except that --layout debezium adds a column and two triggers to the outbox.
+		Long: `Create the outbox table and the relay's own tables. Existing tables get the columns and triggers that they lack.
 
-That layout has a view, whose name is the table's with _rows. It makes records of the columns that the flags name, as
-Debezium's event router does. If the view exists, it is kept.
+In Postgres, events are numbered as their transactions commit, and sent in that order. An existing outbox is converted while
+programs write to it. Upgrade its relays first: older ones may stop working. --order insert is cheaper, but a program must then
+lock or write its row before it inserts the event. MySQL and MariaDB have only that order.
+
+--layout debezium has a view, whose name is the table's with _rows. It makes records of the columns that the flags name,
+as Debezium's event router does. If the view exists, it is kept.
 
 ` + databaseHelp + `
 
@@ -60,6 +64,7 @@ Exit codes: 0 done, 1 wrong usage, 3 failed.`,
 	flags.SortFlags = false
 	o.addFlags(flags)
 	flags.BoolVar(&o.print, "print", false, "print the statements instead of running them")
+	flags.StringVar(&o.order, "order", "", "`order` of events: commit or insert (default as chosen before, or else commit in Postgres)")
 	flags.StringVar(&o.layout, "layout", layoutRecord, "`columns` of the outbox: record (topic, key, value, headers), "+
 		"or debezium, as used by Debezium's event router")
 	flags.StringVar(&o.debezium.RouteColumn, "route-column", "", "`column` that completes the topic, Debezium's route.by.field (default aggregatetype)")
@@ -68,59 +73,63 @@ Exit codes: 0 done, 1 wrong usage, 3 failed.`,
 	flags.StringVar(&o.debezium.IDColumn, "id-column", "", "`column` for the header id, Debezium's table.field.event.id (default id)")
 	flags.StringVar(&o.debezium.TopicPattern, "topic-pattern", "", "`topic`, in which ${routedByValue} stands for the route column, "+
 		"Debezium's route.topic.replacement (default outbox.event.${routedByValue})")
+	flags.BoolVar(&o.debezium.TombstoneOnEmptyPayload, "tombstone-on-empty-payload", false,
+		"send a null value for a payload that is empty or blank text, Debezium's route.tombstone.on.empty.payload")
+	flags.StringVar(&o.debezium.TracingColumn, "tracing-column", "", "`column` for the headers of a trace, "+
+		"Debezium's tracing.span.context.field, usually tracingspancontext (default none)")
 	return cmd
+}
+
+// createOptions returns the flags as options, or an error if they are not valid.
+func (o *initOptions) createOptions() (sqloutbox.CreateOptions, error) {
+	options := sqloutbox.CreateOptions{Debezium: o.debezium, Order: sqloutbox.Order(o.order)}
+	switch {
+	case o.layout == string(sqloutbox.LayoutDebezium):
+		options.Layout = sqloutbox.LayoutDebezium
+	case o.layout != layoutRecord:
+		return options, fmt.Errorf("--layout is %q, want %s or %s", o.layout, layoutRecord, sqloutbox.LayoutDebezium)
+	case o.debezium != sqloutbox.Debezium{}:
+		return options, errors.New("columns, --topic-pattern and --tombstone-on-empty-payload need --layout debezium")
+	}
+	return options, cmp.Or(sqloutbox.Table(o.Table).Validate(), options.Validate())
 }
 
 // run creates the tables or prints their statements. The error carries the exit code.
 func (o *initOptions) run(ctx context.Context, f *cli.Factory) error {
-	table, debezium := sqloutbox.Table(o.Table), o.layout == string(sqloutbox.LayoutDebezium)
-	switch {
-	case !debezium && o.layout != layoutRecord:
-		return cli.UsageError(fmt.Errorf("--layout is %q, want %s or %s", o.layout, layoutRecord, sqloutbox.LayoutDebezium))
-	case !debezium && o.debezium != sqloutbox.Debezium{}:
-		return cli.UsageError(errors.New("columns and --topic-pattern need --layout debezium"))
-	}
-	if err := cmp.Or(table.Validate(), o.debezium.Validate()); err != nil {
+	options, err := o.createOptions()
+	if err != nil {
 		return cli.UsageError(err)
 	}
+	table := sqloutbox.Table(o.Table)
+	schemaWith := table.SchemaWith
+	if isMySQL(o.URL) {
+		schemaWith = table.MySQL().SchemaWith
+	}
+	schema, err := schemaWith(options) // this also rejects options that the database does not have
+	if err != nil {
+		return cli.UsageError(err)
+	}
+
+	debezium := options.Layout == sqloutbox.LayoutDebezium
 	if debezium {
 		fmt.Fprintln(f.IO.Err, "omnibus: if the table gets the column omnibus_id, lastval() and last_insert_id() return that after an "+
 			"insert into it: programs must read their own ids before they insert the event; a transaction that deletes its own event fails "+
 			"(in Quarkus, set remove-after-insert=false)")
 	}
 	if o.print {
-		return fatal(o.printSchema(f.IO.Out, debezium))
+		_, err := fmt.Fprint(f.IO.Out, schema)
+		return fatal(err)
 	}
+
 	db, err := o.open()
 	if err != nil {
 		return err
 	}
 	defer db.Close()
-	if !debezium {
-		return fatal(table.Create(ctx, db, sqloutbox.LayoutRecord))
-	}
-	if err := table.CreateDebezium(ctx, db, o.debezium); err != nil {
+	if err := table.CreateWith(ctx, db, options); err != nil || !debezium {
 		return fatal(err)
 	}
 	return fatal(warnOfExistingRows(ctx, f.IO.Err, table, db))
-}
-
-func (o *initOptions) printSchema(out io.Writer, debezium bool) (err error) {
-	var table interface {
-		Schema(sqloutbox.Layout) string
-		DebeziumSchema(sqloutbox.Debezium) (string, error)
-	} = sqloutbox.Table(o.Table)
-	if isMySQL(o.URL) {
-		table = sqloutbox.Table(o.Table).MySQL()
-	}
-	schema := table.Schema(sqloutbox.LayoutRecord)
-	if debezium {
-		if schema, err = table.DebeziumSchema(o.debezium); err != nil {
-			return err
-		}
-	}
-	_, err = fmt.Fprint(out, schema)
-	return err
 }
 
 // warnOfExistingRows warns if a table of Debezium has rows before its first relay. Only the database's log has their order.

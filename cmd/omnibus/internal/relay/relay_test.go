@@ -65,3 +65,24 @@ func TestInit_WarnsOfRowsInATableOfDebezium(t *testing.T) {
 		}
 	}
 }
+
+func TestInit_PrintsTheStatementsOfItsFlagsOrRejectsThem(t *testing.T) {
+	for flags, want := range map[string]string{
+		"":                         "deferrable initially deferred",
+		"--order insert":           "set event_order = 'insert'",
+		"mysql:// --order insert":  "auto_increment",
+		"mysql:// --order commit":  "cannot number events at commit",
+		"--order id":               "want commit or insert",
+		"--tracing-column context": "need --layout debezium",
+		"--layout debezium --tracing-column context --tombstone-on-empty-payload": "${routedByValue},true,context'",
+	} {
+		var out strings.Builder
+		cmd := newCmdInit(&cli.Factory{IO: &cli.IO{Out: &out, Err: io.Discard}})
+		cmd.SetOut(io.Discard)
+		cmd.SetErr(&out)
+		cmd.SetArgs(strings.Fields(flags + " --print"))
+		if err := cmd.ExecuteContext(t.Context()); err != nil && cli.ExitCodeOf(err) != cli.ExitUsage || !strings.Contains(out.String(), want) {
+			t.Errorf("%s: got %v, want %q in\n%s", flags, err, want, &out)
+		}
+	}
+}
