@@ -34,7 +34,23 @@ func isMySQL(address string) bool {
 
 // openMySQL returns a handle for a database without connecting to it.
 func openMySQL(address string) (*sql.DB, error) {
-	config, err := parseMySQLAddress(address)
+	if _, err := parseMySQLAddress(address); err != nil {
+		return nil, err
+	}
+	db := sql.OpenDB(mysqlConnector{address})
+	db.SetMaxIdleConns(4) // as many as a relay uses at a time
+	return db, nil
+}
+
+// mysqlConnector reads the option file and the certificates again for each connection, because they are renewed while a relay runs.
+type mysqlConnector struct{ address string }
+
+// Driver implements driver.Connector.
+func (mysqlConnector) Driver() driver.Driver { return mysql.MySQLDriver{} }
+
+// Connect implements driver.Connector.
+func (c mysqlConnector) Connect(ctx context.Context) (driver.Conn, error) {
+	config, err := parseMySQLAddress(c.address)
 	if err != nil {
 		return nil, err
 	}
@@ -42,9 +58,7 @@ func openMySQL(address string) (*sql.DB, error) {
 	if err != nil {
 		return nil, err
 	}
-	db := sql.OpenDB(boundedConnector{connector, config.Addr})
-	db.SetMaxIdleConns(4) // as many as a relay uses at a time
-	return db, nil
+	return boundedConnector{connector, config.Addr}.Connect(ctx)
 }
 
 // boundedConnector limits the time of the handshake. The driver limits only the dial, and waits for ever for a server that does

@@ -154,6 +154,38 @@ func TestRun_MySQLWithTLS(t *testing.T) {
 	})
 }
 
+func TestOpenMySQL_ReadsThePasswordForEachConnection(t *testing.T) {
+	t.Parallel()
+	mysqltest.ForEachInstallation(t, func(t *testing.T, product mysqltest.Installation) {
+		server := product.Start(t)
+		name, root := server.NewDatabase(t)
+		options := file(t, nil)
+		db, err := openMySQL(fmt.Sprintf("mysql://relay@%s/%s?defaults-file=%s", server.Addr(), name, options))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer db.Close()
+		db.SetMaxIdleConns(0)
+
+		for _, password := range []string{"first", "second"} {
+			for _, statement := range []string{
+				`drop user if exists relay@localhost`, `create user relay@localhost identified by '` + password + `'`,
+				`grant select on ` + name + `.* to relay@localhost`,
+			} {
+				if _, err := root.Exec(statement); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if err := os.WriteFile(options, []byte("[client]\npassword="+password), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			if err := db.Ping(); err != nil {
+				t.Errorf("with the %s password: %v", password, err)
+			}
+		}
+	})
+}
+
 // silentServer is a connector whose server accepts the connection, and sends nothing.
 type silentServer struct{ driver.Connector }
 
