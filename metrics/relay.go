@@ -105,6 +105,9 @@ func (h *pollHistory) add(at time.Time, s *sqloutbox.Status) (since time.Time) {
 	for len(*h) > 1 && (*h)[1].lastID < s.Oldest.ID {
 		*h = (*h)[1:]
 	}
+	if s.Oldest.CommittedAt != nil {
+		return *s.Oldest.CommittedAt
+	}
 	if s.Oldest.CreatedAt == nil {
 		return time.Time{}
 	}

@@ -28,6 +28,10 @@ func TestARowsAgeDoesNotCountFromAnOlderTimestamp(t *testing.T) {
 			t.Errorf("%s: since %d, want %d", poll.why, since, poll.since)
 		}
 	}
+	committed := sqloutbox.Status{LastID: 31, Oldest: &sqloutbox.Row{ID: 31, CommittedAt: new(time.Unix(133, 0))}}
+	if since := history.add(time.Unix(137, 0), &committed).Unix(); since != 133 {
+		t.Errorf("a row with the time of its commit: since %d, want 133", since)
+	}
 	if since := history.add(time.Unix(140, 0), new(sqloutbox.Status)); !since.IsZero() || len(history) != 1 {
 		t.Errorf("an empty table: since %v, with %d polls", since, len(history))
 	}

@@ -17,7 +17,7 @@ func newCmdStatus(f *cli.Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "status DATABASE",
 		Short: "Show the active relay and the number of waiting rows",
-		Long: `Show which relay is active, how many rows are waiting, since when and why, and how many were rejected.
+		Long: `Show which relay is active, how many rows are waiting and why, which is the first, and how many were rejected.
 
 ` + databaseHelp + `
 
@@ -67,8 +67,11 @@ func (d *Database) formatStatus(s *sqloutbox.Status) string {
 	}
 	if s.Oldest != nil {
 		waiting += fmt.Sprintf(", the first is row %d for topic %s", s.Oldest.ID, s.Oldest.Topic)
-		if s.Oldest.CreatedAt != nil {
-			waiting += fmt.Sprintf(", %s old", cli.FormatDuration(time.Since(*s.Oldest.CreatedAt)))
+		switch {
+		case s.Oldest.CommittedAt != nil:
+			waiting += fmt.Sprintf(", %s old", cli.FormatDuration(max(time.Since(*s.Oldest.CommittedAt), 0)))
+		case s.Oldest.CreatedAt != nil: // the program may have set it, so it is no age
+			waiting += ", with the timestamp " + s.Oldest.CreatedAt.Format(time.RFC3339)
 		}
 	}
 	switch {
