@@ -134,6 +134,16 @@ groups:
           description: >-
             One takes over within seconds if it can reach the database and has its rights. See the relays' logs.
 
+      - alert: OmnibusRelaysGone
+        # Prometheus knows of a relay only from its series, so this ends a day after the last one.
+        expr: max by (job, table) (max_over_time(omnibus_outbox_working[1d])) unless on (job, table) omnibus_outbox_working
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.table }}: no relay responds"
+          description: >-
+            All relays have ended, or Prometheus cannot reach them. Rows wait in the outbox. "omnibus relay status DATABASE" has the last error.
+
   # For omnibus agent, relay, serve and produce --follow.
   - name: omnibus-services
     rules:

@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -102,11 +103,15 @@ func filled(query, rateInterval string) string {
 	return strings.NewReplacer("$__rate_interval", rateInterval, "$job", ".*", "$instance", ".*", "$client_id", ".*").Replace(query)
 }
 
+// dashboardQueries returns the queries that a producer's metrics answer. testdata/dashboard.yml has the series for the others.
 func dashboardQueries(t *testing.T) (queries []string) {
 	t.Helper()
+	ofServices := regexp.MustCompile(`omnibus_(service|agent|outbox_oldest)_`)
 	for _, panel := range panels(t) {
 		for _, target := range panel.Targets {
-			queries = append(queries, target.Expr)
+			if !ofServices.MatchString(target.Expr) {
+				queries = append(queries, target.Expr)
+			}
 		}
 	}
 	if len(queries) < 10 {

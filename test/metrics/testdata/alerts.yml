@@ -71,6 +71,20 @@ tests:
           - {labels: '{alertname="OmnibusOutboxBehind"}', value: 1}
           - {labels: '{alertname="OmnibusOutboxRefused"}', value: 1}
           - {labels: '{alertname="OmnibusNoRelay"}', value: 1}
+  - name: all relays of one table are dead, and those of another were replaced
+    interval: 1m
+    input_series:
+      - {series: 'omnibus_outbox_working{job="shop",table="o",instance="x"}', values: '1x10 stale'}
+      - {series: 'omnibus_outbox_working{job="shop",table="o",instance="y"}', values: '0x10 stale'}
+      - {series: 'omnibus_outbox_working{job="bank",table="o",instance="x"}', values: '1x10 stale'}
+      - {series: 'omnibus_outbox_working{job="bank",table="o",instance="z"}', values: '_x11 1x600'}
+    promql_expr_test:
+      - expr: 'count by (alertname, job) (ALERTS{alertstate="firing"})'
+        eval_time: 13m
+        exp_samples: [{labels: '{alertname="OmnibusRelaysGone",job="shop"}', value: 1}]
+      - expr: 'count by (alertname, job) (ALERTS{alertstate="firing"})'
+        eval_time: 10h
+        exp_samples: [{labels: '{alertname="OmnibusRelaysGone",job="shop"}', value: 1}]
   - name: all that can go wrong in a service
     interval: 1m
     input_series:

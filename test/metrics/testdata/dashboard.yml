@@ -27,3 +27,33 @@ tests:
         exp_samples:
           - {labels: '{job="relay",table="o"}', value: 70}
           - {labels: '{job="shop",client_id="omnibus"}', value: 5}
+  - interval: 1m
+    input_series:
+      - {series: 'omnibus_service_trouble_seconds{job="agent",instance="x",kind="doubt",topic="t"}', values: '30x10'}
+      - {series: 'omnibus_service_trouble_seconds{job="agent",instance="y",kind="doubt",topic="t"}', values: '90x10'}
+      - {series: 'omnibus_service_rejected_records{job="agent",instance="x"}', values: '2x10'}
+      - {series: 'omnibus_service_losses_total{job="agent",instance="x"}', values: '1x10'}
+      - {series: 'omnibus_service_log_lines_total{job="agent",instance="x",level="warn"}', values: '0+60x10'}
+      - {series: 'omnibus_service_log_lines_total{job="agent",instance="y",level="warn"}', values: '0+120x10'}
+      - {series: 'omnibus_agent_rejections_total{job="agent",instance="x",status="403"}', values: '0+60x10'}
+      - {series: 'omnibus_outbox_oldest_age_seconds{job="relay",instance="x",table="o"}', values: '7x10'}
+      - {series: 'omnibus_outbox_oldest_age_seconds{job="relay",instance="y",table="o"}', values: '8x10'}
+    promql_expr_test:
+      - expr: '[Troubles of services]'
+        eval_time: 10m
+        exp_samples: [{labels: '{job="agent",kind="doubt",topic="t"}', value: 90}]
+      - expr: '[Rejected records that services keep]'
+        eval_time: 10m
+        exp_samples: [{labels: 'omnibus_service_rejected_records{job="agent",instance="x"}', value: 2}]
+      - expr: '[Losses of services]'
+        eval_time: 10m
+        exp_samples: [{labels: 'omnibus_service_losses_total{job="agent",instance="x"}', value: 1}]
+      - expr: '[Warnings and errors of services]'
+        eval_time: 10m
+        exp_samples: [{labels: '{job="agent",level="warn"}', value: 3}]
+      - expr: '[Requests that agents reject]'
+        eval_time: 10m
+        exp_samples: [{labels: '{job="agent",status="403"}', value: 1}]
+      - expr: '[Age of the oldest row in an outbox]'
+        eval_time: 10m
+        exp_samples: [{labels: '{job="relay",table="o"}', value: 8}]
