@@ -69,6 +69,7 @@ type compared struct {
 	events, timedEvent, afterDebezium string
 
 	layouts []outboxTable // that omnibus sends
+	order   string        // in which it sends them
 	table   outboxTable   // the one that is being measured
 }
 
@@ -99,6 +100,7 @@ func onPostgres(t *testing.T) *compared {
 	return &compared{
 		T: t, db: server.Open(), url: server.URL(), arguments: []string{server.Port()},
 		layouts:       []outboxTable{debeziumLayout},
+		order:         "commit",
 		events:        `select '%s', i::text, jsonb_build_object('n', i, 'text', repeat('x', 180)) from generate_series(1, %d) i`,
 		timedEvent:    `select '%s', '%d', jsonb_build_object('timed', %[2]d)`,
 		afterDebezium: `select pg_drop_replication_slot(slot_name) from pg_replication_slots`,
@@ -122,6 +124,7 @@ func onMySQL(t *testing.T, product mysqltest.Installation) *compared {
 	c := &compared{
 		T: t, db: db, url: server.URL(name), arguments: []string{server.Port(), name},
 		layouts: []outboxTable{defaultLayout, debeziumLayout},
+		order:   "insert",
 		events: `with recursive numbers (i) as (select 1 union all select i + 1 from numbers where i < %[2]d)
 			select '%[1]s', i, json_object('n', i, 'text', repeat('x', 180)) from numbers`,
 		timedEvent: `select '%s', '%d', json_object('timed', %[2]d)`,
@@ -148,11 +151,13 @@ func (c *compared) compare(program, classes string, rows int) {
 	}
 	c.Cleanup(client.Close)
 	c.admin = kadm.NewClient(client)
-	for _, flags := range [][]string{{"--layout", "debezium", "--table", debeziumLayout.name}, nil} {
+	initialize := func(flags ...string) {
 		if out, err := exec.Command(program, append([]string{"relay", "init", c.url}, flags...)...).CombinedOutput(); err != nil {
 			c.Fatalf("relay init: %v\n%s", err, out)
 		}
 	}
+	initialize()
+	initialize("--layout", "debezium", "--table", debeziumLayout.name, "--order", "insert") // Debezium needs no numbers
 	brokers := strings.Join(c.kafka.Brokers(), ",")
 	java := []string{"-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", classes, "Outbox", brokers}
 	c.table = debeziumLayout
@@ -160,6 +165,7 @@ func (c *compared) compare(program, classes string, rows int) {
 	if c.afterDebezium != "" {
 		c.exec(c.afterDebezium)
 	}
+	initialize("--layout", "debezium", "--table", debeziumLayout.name, "--order", c.order)
 	for _, c.table = range c.layouts {
 		c.measure("omnibus."+c.table.name, rows, exec.Command(program, "relay", c.url, "--table", c.table.name, "--brokers", brokers))
 	}
