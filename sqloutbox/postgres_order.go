@@ -121,6 +121,7 @@ begin
     create or replace function %s() returns trigger language plpgsql
       security definer set search_path = pg_catalog, pg_temp set enable_seqscan = off
     as $function$ declare
+      target text;
       renumber text;
       renumbered bigint;
     begin
@@ -131,11 +132,16 @@ begin
         end if;
       end if;
       -- The row is in a partition or in a renamed table, or its transaction has changed it.
-      renumber := 'update only ' || tg_relid::regclass || ' set ' || %4$L;
-      execute renumber || ' where ctid = $1' using new.ctid;
+      if (select pg_has_role(relowner, 'usage') from pg_class where oid = tg_relid) then
+        target := 'only ' || tg_relid::regclass;
+      else -- the rights to an outbox do not include direct access to its partitions
+        target := coalesce(pg_partition_root(tg_relid), tg_relid::regclass);
+      end if;
+      renumber := 'update ' || target || ' set ' || %4$L || ' where tableoid = $1';
+      execute renumber || ' and ctid = $2' using tg_relid, new.ctid;
       get diagnostics renumbered = row_count;
       if renumbered = 0 then
-        execute renumber || ' where %5$I = $1' using new.%5$I;
+        execute renumber || ' and %5$I = $2' using tg_relid, new.%5$I;
       end if;
       return null;
     end $function$

@@ -17,8 +17,8 @@ import (
 
 // These insert an event of the key k, with a format for its value.
 const (
-	insertRecord = `insert into omnibus_outbox (topic, key_text, value_text) values ('orders', 'k', '%s')`
-	insertDebezium  = `insert into omnibus_outbox (aggregatetype, aggregateid, type, payload) values ('', 'k', '', '%s')`
+	insertRecord   = `insert into omnibus_outbox (topic, key_text, value_text) values ('orders', 'k', '%s')`
+	insertDebezium = `insert into omnibus_outbox (aggregatetype, aggregateid, type, payload) values ('', 'k', '', '%s')`
 )
 
 var debeziumOrders = sqloutbox.CreateOptions{Layout: sqloutbox.LayoutDebezium, Debezium: sqloutbox.Debezium{TopicPattern: "orders"}}
@@ -97,6 +97,12 @@ func TestOrderCommit_HoldsForEachKindOfTable(t *testing.T) {
 			before:  `create table omnibus_outbox (id uuid, topic text, aggregatetype text, aggregateid text, type text, payload text)` + partitions,
 			options: debeziumOrders,
 			insert:  strings.Replace(insertDebezium, "omnibus_outbox", "omnibus_outbox_all", 1),
+		},
+		"a partition of another owner": {
+			before:  `create table omnibus_outbox (id uuid, topic text, aggregatetype text, aggregateid text, type text, payload text)` + partitions,
+			options: debeziumOrders,
+			after:   `create role shop; alter table omnibus_outbox owner to shop; alter function omnibus_outbox_number owner to shop`,
+			insert:  insertDebezium,
 		},
 		"a renamed schema and sequence": {
 			after:  `alter sequence omnibus_outbox_id_seq rename to ids; alter schema public rename to test`, // the role's name is on the search path
