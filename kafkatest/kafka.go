@@ -46,6 +46,10 @@ func Release(version string) KafkaOption {
 // (-XX:TieredStopAtLevel=1 -XX:+UseSerialGC). Use it for measurements.
 func FullSpeed() KafkaOption { return func(s *realkafka.Settings) { s.FullSpeed = true } }
 
+// NodeDelay delays the data between the brokers by d in each direction, as if they were in different zones. A request with
+// acks=all then takes at least 2d. Clients are not delayed.
+func NodeDelay(d time.Duration) KafkaOption { return func(s *realkafka.Settings) { s.NodeDelay = d } }
+
 // ExtraListener gives a cluster of one node another plaintext listener, which is bound to one
 // "host:port" and advertises another. It is for clients behind NAT or a simulated link.
 func ExtraListener(bound, advertised string) KafkaOption {

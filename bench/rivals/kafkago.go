@@ -13,13 +13,20 @@ import (
 )
 
 func kafkaGoFactory() client.Factory {
-	return client.Factory{Name: "kafka-go", Version: client.ModuleVersion("github.com/segmentio/kafka-go"), Open: openKafkaGo, VariesAcks: true, Differences: []client.SettingDifference{
+	return client.Factory{Name: "kafka-go", Version: client.ModuleVersion("github.com/segmentio/kafka-go"), Open: openKafkaGo, VariesAcks: true, Declines: kafkaGoDeclines, Differences: []client.SettingDifference{
 		{Setting: "idempotence", Why: "does not have it"},
 		{Setting: "requests in flight", Why: "1 for each partition"},
 		{Setting: "batches in a request", Why: "1"},
 		{Setting: "linger", Why: "its default of 1 s in K1 to K7, where each small batch would cost it a round trip"},
 		{Setting: "memory for records", Why: "has no bound when asynchronous; the bench counts what is open and waits"},
 	}, Defaults: "acks=0 (it waits for no response), no idempotence, no compression, linger 1 s, batches of 100 records, keys ignored"}
+}
+
+func kafkaGoDeclines(w workload.Workload) string {
+	if w.Defaults && w.Drive == workload.Synchronous {
+		return "each call would wait for its default linger of 1 s"
+	}
+	return ""
 }
 
 const (
@@ -63,6 +70,9 @@ func openKafkaGo(t client.Target) (client.Client, error) {
 }
 
 func (c *kafkaGoClient) configure(w workload.Workload) error {
+	if w.Strain != nil {
+		c.writer.RequiredAcks = kafka.RequireAll
+	}
 	if w.Defaults {
 		return nil
 	}

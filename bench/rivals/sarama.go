@@ -73,6 +73,9 @@ func openSarama(t client.Target) (client.Client, error) {
 func saramaConfig(w workload.Workload) (*sarama.Config, error) {
 	config := sarama.NewConfig()
 	config.Producer.Return.Successes = true // needed for counting the outcomes
+	if w.Strain != nil {
+		config.Producer.RequiredAcks = sarama.WaitForAll
+	}
 	if w.Defaults {
 		return config, nil
 	}

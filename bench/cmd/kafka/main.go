@@ -1,7 +1,7 @@
 // Command bench-kafka starts three nodes of Apache Kafka for the bench command. It is a separate program so that none of
 // its code is part of the measured program. It prints the version and the brokers' addresses as a line of JSON, and ends
 // when its standard input is closed. With the argument "far" it starts one node behind workload.RemoteLink, which needs a
-// network namespace of its own.
+// network namespace of its own. With "strained", the three nodes have workload.NodeDelay between them.
 package main
 
 import (
@@ -46,8 +46,11 @@ func serve(ctx context.Context) error {
 	if slices.Contains(os.Args[1:], cluster.Far) {
 		start = startRemoteNode
 	}
-	brokers, stop, err := start(ctx, kafkatest.FullSpeed(), kafkatest.JVMFlags(jvmFlags...),
-		kafkatest.Property("log.segment.delete.delay.ms", "1000"))
+	opts := []kafkatest.KafkaOption{kafkatest.FullSpeed(), kafkatest.JVMFlags(jvmFlags...), kafkatest.Property("log.segment.delete.delay.ms", "1000")}
+	if slices.Contains(os.Args[1:], cluster.Strained) {
+		opts = append(opts, kafkatest.NodeDelay(workload.NodeDelay))
+	}
+	brokers, stop, err := start(ctx, opts...)
 	if err != nil {
 		return err
 	}

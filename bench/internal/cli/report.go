@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/omnibus-kafka/omnibus/bench/internal/cluster"
 	"github.com/omnibus-kafka/omnibus/bench/internal/compare"
 	"github.com/omnibus-kafka/omnibus/bench/internal/measure"
 	"github.com/omnibus-kafka/omnibus/bench/internal/report"
@@ -21,7 +22,7 @@ import (
 
 // reportPlan is how much a report measures.
 type reportPlan struct {
-	steady, cpu, network, warmUp, kafka, farKafka reportSection
+	strain, steady, cpu, network, warmUp, kafka, farKafka reportSection
 }
 
 type reportSection struct {
@@ -33,6 +34,7 @@ type reportSection struct {
 // rounds: a single cold round could choose the wrong rival.
 func full() reportPlan {
 	return reportPlan{
+		strain:   reportSection{rounds: 1, pairs: 4, span: 2 * time.Second},
 		steady:   reportSection{rounds: 7, span: time.Second},            // a minute a round
 		cpu:      reportSection{rounds: 3, span: 300 * time.Millisecond}, // 3 to 4 minutes a round
 		network:  reportSection{rounds: 1, pairs: 4},                     // 14 minutes
@@ -145,6 +147,8 @@ func findParts(names string, quick bool) ([]report.Part, error) {
 // run measures the report's part.
 func (e reportPlan) run(ctx context.Context, r *report.Report, s Streams) error {
 	switch r.Part {
+	case report.Strain:
+		return e.runStrainWorkloads(ctx, r, s)
 	case report.Steady:
 		return e.steady.run(ctx, r, anyWorkload, nil, s)
 	case report.CPU:
@@ -204,6 +208,27 @@ func (e reportPlan) runKafkaWorkloads(ctx context.Context, r *report.Report, s S
 		return err
 	}
 	return e.kafka.run(ctx, r, anyWorkload, kafka.Brokers, s)
+}
+
+// runStrainWorkloads runs the workloads with slow brokers: first on the null-ack broker, then on a real cluster. If that cannot be
+// started, the report contains the reason.
+func (e reportPlan) runStrainWorkloads(ctx context.Context, r *report.Report, s Streams) error {
+	mockErr := e.strain.run(ctx, r, func(w *workload.Workload) bool { return !w.Kafka }, nil, s)
+
+	kafka, err := startKafka(ctx, cluster.Strained)
+	if err != nil {
+		r.Omitted = "the workloads on real Kafka: " + err.Error()
+		return mockErr
+	}
+	defer kafka.Stop()
+	r.Kafka = kafka.Version
+
+	warmUp := report.Report{Candidates: r.Candidates[:1], Workloads: r.Workloads} // until the brokers' code is compiled
+	err = e.warmUp.run(ctx, &warmUp, (*workload.Workload).UsesLocalKafka, kafka.Brokers, s)
+	if err == nil {
+		err = e.strain.run(ctx, r, (*workload.Workload).UsesLocalKafka, kafka.Brokers, s)
+	}
+	return errors.Join(append(splitJoinedErrors(mockErr), splitJoinedErrors(err)...)...)
 }
 
 // runRemoteKafkaWorkloads runs the workloads on Kafka behind an emulated link, by "bench compare" in a network namespace.

@@ -24,6 +24,14 @@ const (
 	InFlight   = 5
 )
 
+// InFlightFor returns the rivals' limit of requests in flight.
+func InFlightFor(w workload.Workload) int {
+	if w.OneInFlight() {
+		return 1
+	}
+	return InFlight
+}
+
 // RequestBytes is the limit of a request: one batch, or more on a real cluster. A Kafka broker reads a connection's next
 // request only after it has answered the previous one, and with acks=all it answers when the replicas have the records.
 func RequestBytes(w workload.Workload) int {

@@ -84,6 +84,9 @@ func franzOptions(w workload.Workload) ([]kgo.Opt, error) {
 	if acks, ok := map[string]kgo.Acks{"1": kgo.LeaderAck(), "0": kgo.NoAck()}[w.Acks]; ok {
 		options = append(options, kgo.RequiredAcks(acks), kgo.DisableIdempotentWrite(), kgo.MaxProduceRequestsInflightPerBroker(InFlight))
 	}
+	if w.OneInFlight() { // with idempotence the number is fixed
+		options = append(options, kgo.DisableIdempotentWrite(), kgo.MaxProduceRequestsInflightPerBroker(1))
+	}
 	if w.Transaction > 0 {
 		options = append(options, kgo.TransactionalID(fmt.Sprint("bench-franz-", time.Now().UnixNano())))
 	}

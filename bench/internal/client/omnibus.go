@@ -45,7 +45,7 @@ func openOmnibus(t Target) (Client, error) {
 }
 
 func omnibusConfig(w workload.Workload) (omnibus.Config, error) {
-	if w.Defaults {
+	if w.Defaults || w.Strain != nil {
 		return omnibus.Config{}, nil
 	}
 	if w.Network != nil { // users do not tune for their network profile

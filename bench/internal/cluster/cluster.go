@@ -17,6 +17,9 @@ const Program = "bench-kafka"
 // Far is the argument with which the program starts one node behind an emulated link.
 const Far = "far"
 
+// Strained is the argument with which the program's nodes have workload.NodeDelay between them.
+const Strained = "strained"
+
 // ReadyMessage is the line that bench-kafka prints when the cluster is ready.
 type ReadyMessage struct {
 	// Version is the version of Kafka.

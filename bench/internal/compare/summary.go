@@ -150,8 +150,9 @@ func AbovePacer(summaries []Summary, s Summary) float64 {
 	return s.CPUNanosMedian - pacer.CPUNanosMedian
 }
 
-// Ratio returns our figure divided by that of the best rival: the least CPU time for each record, for a steady load AbovePacer, or on
-// an emulated network the median time for the records or for resuming. It returns 0 if there is no rival, or if either mostly failed.
+// Ratio returns our figure divided by that of the best rival: the least CPU time for each record, for a steady load AbovePacer, under
+// strain the median latency or the callers' time, or on an emulated network the median time for the records or for resuming.
+// It returns 0 if there is no rival, or if either mostly failed.
 func Ratio(summaries []Summary, ours string, w workload.Workload) float64 {
 	own, ran := FindSummary(summaries, ours, w.ID)
 	rival, ok := BestRival(summaries, ours, w)
@@ -160,6 +161,9 @@ func Ratio(summaries []Summary, ours string, w workload.Workload) float64 {
 		return 0
 	case w.Steady:
 		return AbovePacer(summaries, own) / AbovePacer(summaries, rival)
+	case w.Strain != nil && w.Drive == workload.Paced:
+		return float64(own.P50) / float64(rival.P50)
+	case w.Strain != nil:
 	case w.Network == nil:
 		return own.CPUNanosMin / rival.CPUNanosMin
 	case w.Network.Outage > 0:

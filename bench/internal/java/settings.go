@@ -65,7 +65,7 @@ func propertiesOf(t client.Target, f inputFiles) []byte {
 	}
 	set("acks", "all")
 	set("enable.idempotence", true)
-	set("max.in.flight.requests.per.connection", client.InFlight)
+	set("max.in.flight.requests.per.connection", client.InFlightFor(t.Load))
 	set("linger.ms", t.Load.Linger.Milliseconds())
 	set("buffer.memory", t.Load.BufferBytes)
 	set("max.request.size", client.RequestBytes(t.Load))

@@ -150,6 +150,13 @@ func (r Run) prepareBrokers(ctx context.Context) (brokerTarget, error) {
 	if network := r.Workload.Network; network != nil {
 		config.ResponseDelay, config.Link = network.ResponseDelay, network.Link
 	}
+	switch strain := r.Workload.Strain; {
+	case strain == nil:
+	case strain.AtOnce:
+		config.ResponseDelay = strain.RequestTime
+	default:
+		config.RequestTime = strain.RequestTime
+	}
 	for _, name := range r.Workload.AllTopics(topic) {
 		config.Topics = append(config.Topics, nullack.Topic{Name: name, Partitions: r.Workload.Partitions})
 	}

@@ -23,6 +23,9 @@ type Config struct {
 	// ResponseDelay is the time from a Produce request to its response, as with a distant broker or one that writes to an
 	// object store. The requests after it are read meanwhile.
 	ResponseDelay time.Duration
+	// RequestTime is how long a Produce request takes once it has its turn. The requests of a connection take turns, as on
+	// a Kafka broker that waits for its replicas.
+	RequestTime time.Duration
 	// Host is the address to listen on, by default the loopback interface. AdvertisedHost is the address for clients, by
 	// default Host.
 	Host, AdvertisedHost string
@@ -88,6 +91,7 @@ type Broker struct {
 
 	host          string // as advertised
 	responseDelay time.Duration
+	requestTime   time.Duration
 	certificate   []byte // in PEM
 	producerIDs   atomic.Int64
 	counts        struct{ bytes, requests, batches, records, connections atomic.Int64 }
@@ -102,7 +106,7 @@ type Broker struct {
 
 // Listen starts a broker on free ports. The caller must close it.
 func Listen(config Config) (*Broker, error) {
-	b := &Broker{byName: make(map[string]*topic), byID: make(map[[16]byte]*topic), responseDelay: config.ResponseDelay}
+	b := &Broker{byName: make(map[string]*topic), byID: make(map[[16]byte]*topic), responseDelay: config.ResponseDelay, requestTime: config.RequestTime}
 	host := cmp.Or(config.Host, "127.0.0.1")
 	b.host = cmp.Or(config.AdvertisedHost, host)
 	b.mu.conns = make(map[net.Conn]struct{})

@@ -11,7 +11,7 @@
 // A buffer for a whole request (1 MiB and more) would be simpler, but would displace the producer's data from the shared cache.
 //
 // With Config.ResponseDelay it delays the responses and continues to read, as a distant broker, or one that writes to an
-// object store.
+// object store. With Config.RequestTime the requests of a connection take turns, as on a Kafka broker that waits for its replicas.
 //
 // It supports ApiVersions, Metadata, InitProducerId, the requests of transactions and of producers that continue after a
 // restart, and Produce 7 to 13 (the versions that Kafka 2.1 to 4 share with today's clients). It closes the connection

@@ -51,7 +51,7 @@ func (s *session) handleProduce(version int16, size int) error {
 	if acks == 0 {
 		return nil
 	}
-	return s.writeResponse(s.broker.responseDelay)
+	return s.writeResponse(s.takeTurn())
 }
 
 // updateCounts counts the request.

@@ -29,12 +29,13 @@ type session struct {
 	conn   net.Conn
 	in     requestReader
 	out    []byte           // the response under construction
-	late   *responseDelayer // nil without Config.ResponseDelay
+	late   *responseDelayer // nil if responses are sent at once
+	idleAt time.Time        // when the Produce requests so far have had their turns
 }
 
 func newSession(b *Broker, conn net.Conn) *session {
 	s := &session{broker: b, conn: conn, in: requestReader{in: bufio.NewReaderSize(conn, bufferBytes)}}
-	if b.responseDelay > 0 {
+	if b.responseDelay > 0 || b.requestTime > 0 {
 		s.late = &responseDelayer{conn: conn, responses: make(chan delayedResponse, unansweredMax)}
 	}
 	return s
@@ -69,7 +70,18 @@ func (s *session) serve() {
 	}
 }
 
-// writeResponse sends the response in out. With Config.ResponseDelay it is sent after the given time.
+// takeTurn returns the time until the response to a Produce request that has just been read.
+func (s *session) takeTurn() time.Duration {
+	if s.broker.requestTime == 0 {
+		return s.broker.responseDelay
+	}
+	now := time.Now()
+	wait := max(s.idleAt.Sub(now), 0) + s.broker.requestTime
+	s.idleAt = now.Add(wait)
+	return wait + s.broker.responseDelay
+}
+
+// writeResponse sends the response in out, after the given time.
 func (s *session) writeResponse(after time.Duration) error {
 	binary.BigEndian.PutUint32(s.out, uint32(len(s.out)-4))
 	if s.late != nil {

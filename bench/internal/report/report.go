@@ -20,6 +20,7 @@ type Part string
 
 // The parts.
 const (
+	Strain  Part = "strain"
 	Steady  Part = "steady"
 	CPU     Part = "cpu"
 	Network Part = "network"
@@ -27,7 +28,7 @@ const (
 )
 
 // Parts returns all parts.
-func Parts() []Part { return []Part{Steady, CPU, Network, Kafka} }
+func Parts() []Part { return []Part{Strain, Steady, CPU, Network, Kafka} }
 
 // Workloads returns the workloads of the part.
 func (p Part) Workloads() []workload.Workload {
@@ -36,6 +37,8 @@ func (p Part) Workloads() []workload.Workload {
 
 func partOf(w workload.Workload) Part {
 	switch {
+	case w.Strain != nil:
+		return Strain
 	case w.Steady:
 		return Steady
 	case w.Network != nil:
@@ -79,6 +82,7 @@ type page struct {
 // text around them. If old lacks the part, it is added at the end.
 func (r Report) WriteMarkdown(out io.Writer, old string) error {
 	results := map[Part]func(*page){
+		Strain: (*page).writeStrainResults,
 		Steady: (*page).writeSteadyResults, CPU: (*page).writeRatios, Network: (*page).writeNetworkResults, Kafka: (*page).writeKafkaResults,
 	}
 	_, err := io.WriteString(out, r.replace(old, string(r.Part), results[r.Part], (*page).writeMethod, (*page).writeMissingResults))
@@ -88,7 +92,7 @@ func (r Report) WriteMarkdown(out io.Writer, old string) error {
 // WriteDetails is like WriteMarkdown, for the page with the clients' settings and all figures.
 func (r Report) WriteDetails(out io.Writer, old string) error {
 	text := r.replace(old, "clients", (*page).writeSettingDifferences, (*page).writeDefaults)
-	if r.Part != Network { // its table has all clients
+	if r.Part != Network && r.Part != Strain { // their tables have all clients
 		text = r.replace(text, string(r.Part), (*page).writeAllResults)
 	}
 	_, err := io.WriteString(out, text)

@@ -11,7 +11,7 @@ import (
 // writeSteadyResults writes the table of the steady loads.
 func (p *page) writeSteadyResults() {
 	p.writeLine("## At a service's rate\n")
-	p.writeLine("Keyed records arrive at random moments, for %d partitions of a broker that acknowledges at once. The pacer is that load with a client that", workload.SteadyPartitions)
+	p.writeLine("Keyed records arrive at random moments, for %d partitions unless the title says otherwise. The broker acknowledges at once.\nThe pacer is that load with a client that", workload.SteadyPartitions)
 	p.writeLine("does nothing. CPU times are microseconds per record above the pacer's, and medians over the rounds. Below a ratio of 1.00, %s uses less.", p.ours)
 	p.writeLine("Latency is the median time from a record's moment to its acknowledgement.\n")
 	p.writeTableHeader("", "workload", ">pacer", ">"+p.ours, "best rival", ">its µs", ">ratio", "", ">floor", ">latency ms", ">the rival's", ">requests/s", ">the rival's")

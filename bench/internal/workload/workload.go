@@ -64,6 +64,8 @@ type Workload struct {
 	// Network is what lies between the clients and the broker, nil for nothing. On an emulated network the clients are compared by
 	// speed, not by CPU time.
 	Network *NetworkProfile
+	// Strain is what makes a nearby broker slow, nil for nothing. The clients are then compared by latency.
+	Strain *Strain
 	// BufferBytes is the memory of all clients for unacknowledged records.
 	BufferBytes int
 }
@@ -152,20 +154,21 @@ func All() []Workload {
 		{ID: "M", Title: "100 B, 5,000 records/s", ValueBytes: 100, Drive: Paced, Rate: 5000, Kafka: true, Records: 160_000},
 		{ID: "N", Title: "100 B, 256 goroutines that wait", ValueBytes: 100, Drive: Synchronous, Goroutines: 256, Linger: time.Millisecond, Kafka: true, Records: 200_000},
 		{ID: "O", Title: "100 B over TLS", ValueBytes: 100, TLS: true, Records: 2_000_000},
+		{ID: "O1", Title: "10 KiB over TLS", ValueBytes: 10 << 10, TLS: true, Records: 100_000},
 
 		{ID: "U", Title: "100 B keyed, transactions of 1,000", ValueBytes: 100, Keyed: true, Transaction: 1000, Kafka: true, Records: 200_000},
 		{ID: "V", Title: "100 B keyed, transactions of 10", ValueBytes: 100, Keyed: true, Transaction: 10, Kafka: true, Records: 5000},
 		{ID: "W", Title: "100 B keyed, transactions of 1,000", ValueBytes: 100, Keyed: true, Transaction: 1000, Records: 1_000_000},
 		{ID: "X", Title: "100 B keyed, transactions of 10", ValueBytes: 100, Keyed: true, Transaction: 10, Records: 100_000},
 	}
-	all = slices.Concat(all, steadyWorkloads(), networkWorkloads())
+	all = slices.Concat(all, steadyWorkloads(), strainWorkloads(), networkWorkloads())
 	for i := range all {
 		all[i].setDefaults()
 	}
 	return all
 }
 
-// SteadyPartitions is the number of partitions of the Steady workloads.
+// SteadyPartitions is the number of partitions of the workloads with a Strain, and of most Steady ones.
 const SteadyPartitions = 12
 
 // steadyWorkloads returns the loads of a service.
@@ -182,6 +185,13 @@ func steadyWorkloads() []Workload {
 			w.Keyed, w.Partitions = true, SteadyPartitions
 			all = append(all, w)
 		}
+	}
+	for _, partitions := range []int{200, 2000} {
+		const rate = 20_000
+		all = append(all, Workload{
+			ID: fmt.Sprint("M", len(all)+1), Title: fmt.Sprintf("20,000 records/s, 100 B, %d partitions", partitions),
+			ValueBytes: 100, Keyed: true, Partitions: partitions, Drive: Paced, Steady: true, Rate: rate, Records: 8 * rate,
+		})
 	}
 	return all
 }
@@ -261,7 +271,9 @@ func (w *Workload) setDefaults() {
 }
 
 // RankedByCPU reports whether clients are compared by CPU time for each record at full speed, on a broker that responds at once.
-func (w *Workload) RankedByCPU() bool { return !w.Kafka && w.Network == nil && !w.Steady }
+func (w *Workload) RankedByCPU() bool {
+	return !w.Kafka && w.Network == nil && w.Strain == nil && !w.Steady
+}
 
 // UsesLocalKafka reports whether the load goes to the cluster of three nodes.
 func (w *Workload) UsesLocalKafka() bool { return w.Kafka && w.Network == nil }

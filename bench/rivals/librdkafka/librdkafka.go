@@ -75,7 +75,7 @@ func settings(w workload.Workload) kafka.ConfigMap {
 		"message.max.bytes":                     client.BatchBytes,
 		"queue.buffering.max.kbytes":            w.BufferBytes >> 10,
 		"queue.buffering.max.messages":          0, // so that the bytes decide
-		"max.in.flight.requests.per.connection": client.InFlight,
+		"max.in.flight.requests.per.connection": client.InFlightFor(w),
 		"compression.codec":                     w.Codec,
 		"partitioner":                           "murmur2_random",
 		"go.delivery.report.fields":             "none", // or every report would copy key and value

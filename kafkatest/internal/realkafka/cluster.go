@@ -36,6 +36,7 @@ type Settings struct {
 	JVMFlags   []string        // they come after this package's own
 	FullSpeed  bool            // omit the flags for a fast start
 	Proxies    bool            // add a proxy in front of each node's listener for clients
+	NodeDelay  time.Duration   // of the data between brokers, each way
 	Secured    *SecurityConfig // additional listeners for clients, with TLS and SASL; nil for none
 	// Bound and Advertised are the addresses of an additional plaintext listener of the first node; "" for none.
 	Bound, Advertised string

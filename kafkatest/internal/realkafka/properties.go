@@ -37,7 +37,7 @@ func (s *Server) properties() string {
 		bound, advertised = ",EXTRA://"+e.settings.Bound, ",EXTRA://"+e.settings.Advertised
 	}
 	set("listeners", fmt.Sprintf("PLAINTEXT://%s,INTERNAL://%s", loopback.Addr(s.ports[0]), s.InternalAddr())+controller+bound+s.securedListeners())
-	set("advertised.listeners", fmt.Sprintf("PLAINTEXT://%s,INTERNAL://%s", s.Addr(), s.InternalAddr())+advertised+s.securedListeners())
+	set("advertised.listeners", fmt.Sprintf("PLAINTEXT://%s,INTERNAL://%s", s.Addr(), s.peerAddr())+advertised+s.securedListeners())
 	set("inter.broker.listener.name", "INTERNAL")
 	set("listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT"+
 		",EXTRA:PLAINTEXT,TLS:SSL,MTLS:SSL,SASL:SASL_PLAINTEXT,SASLTLS:SASL_SSL")

@@ -40,6 +40,7 @@ type Server struct {
 	dir      string
 	ports    []int           // for clients, for brokers and this package, for controllers, and for the secured listeners
 	proxy    *tcpproxy.Proxy // or nil
+	delay    *tcpproxy.Proxy // through which the other brokers connect; nil without Settings.NodeDelay
 	admin    *kgo.Client
 
 	mu struct {
@@ -60,6 +61,12 @@ func newServer(e *Cluster, id int, ports []int) (*Server, error) {
 		if s.proxy, err = tcpproxy.Start(loopback.Addr(ports[0])); err != nil {
 			return nil, err
 		}
+	}
+	if e.settings.NodeDelay > 0 {
+		if s.delay, err = tcpproxy.Start(s.InternalAddr()); err != nil {
+			return nil, err
+		}
+		s.delay.Delay(e.settings.NodeDelay)
 	}
 	s.admin, err = kgo.NewClient(kgo.SeedBrokers(s.InternalAddr()), kgo.ClientID("kafkatest"))
 	return s, err
@@ -84,6 +91,14 @@ func (s *Server) Proxy() *tcpproxy.Proxy { return s.proxy }
 // InternalAddr returns the address of the listener for brokers, which is never
 // behind a proxy.
 func (s *Server) InternalAddr() string { return loopback.Addr(s.ports[1]) }
+
+// peerAddr returns the address that is advertised to the other brokers.
+func (s *Server) peerAddr() string {
+	if s.delay != nil {
+		return s.delay.Addr()
+	}
+	return s.InternalAddr()
+}
 
 // Addr returns the address that is advertised to clients.
 func (s *Server) Addr() string {
@@ -256,6 +271,9 @@ func (s *Server) close() {
 	}
 	if s.proxy != nil {
 		s.proxy.Close()
+	}
+	if s.delay != nil {
+		s.delay.Close()
 	}
 }
 
