@@ -131,8 +131,8 @@ type Config struct {
 	BrokerRequestBytesMax int
 	// MaxInFlight is how many Produce requests may wait for their responses on one connection. Default 5. With idempotence
 	// it must be at most 5, because a broker remembers only a producer's last five batches. Without idempotence, only 1
-	// keeps records in order. Fewer requests reduce the throughput to a distant broker. While a broker is busy, the
-	// producer may delay a further request by up to 4 ms, so that its batches fill. Java:
+	// keeps records in order. Fewer requests reduce the throughput to a distant broker. It is an upper limit: a request
+	// that would only queue at the broker waits in the producer, where more records can join it. Java:
 	// max.in.flight.requests.per.connection.
 	MaxInFlight int
 	// MaxInFlightPerPartition is how many batches of one partition may wait for their responses. Without idempotence, 1

@@ -88,7 +88,6 @@ func (s *settings) senderConfig() core.Config {
 		Reconnect:            broker.Backoff{Min: s.ReconnectBackoff, Max: s.ReconnectBackoffMax},
 		HaltOnFailure:        s.HaltOnFailure && s.TransactionalID == "", // an abort discards later records as well
 		TransactionalID:      s.TransactionalID,
-		BackpressureBatches:  core.BackpressureBatches,
 		Encoders:             min(runtime.GOMAXPROCS(0), s.compressionWorkersMax()),
 		Seed:                 rand.Uint64(),
 		BrokerError:          s.brokerError,

@@ -52,8 +52,8 @@ func topicSettings(c omnibus.Config, topic string) (settingValues, time.Duration
 func coreConfig(v settingValues) core.Config {
 	return core.Config{
 		InFlightMax: int(v.number("max.in.flight.requests.per.connection")), RequestBytes: int(v.number("max.request.size")),
-		RequestBytesMax:     int(v.number("omnibus.broker.request.size.max")),
-		BackpressureBatches: core.BackpressureBatches, Retries: -1,
+		RequestBytesMax:      int(v.number("omnibus.broker.request.size.max")),
+		Retries:              -1,
 		ProduceTimeoutMillis: int32(v.number("request.timeout.ms")),
 		RetryBackoff:         broker.Backoff{Min: time.Millisecond, Max: time.Second},
 		Encoders:             1, Seed: 1,

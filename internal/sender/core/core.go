@@ -27,11 +27,7 @@ type Config struct {
 	// RequestBytesMax is the size of the largest request that brokers accept. Requests begin at RequestBytes, and a window lets
 	// them grow up to RequestBytesMax. If RequestBytes is 0, all requests may have RequestBytesMax.
 	RequestBytesMax, RequestBytes int
-	// BackpressureBatches is the number of batches in flight to a broker, over all its requests, from which on the next request
-	// waits for a response or for backpressurePause. busyRequests requests in flight have the same effect. 0 means that no
-	// request waits.
-	BackpressureBatches int
-	Retries             int // attempts after the first; negative means no limit
+	Retries                       int // attempts after the first; negative means no limit
 	// ProduceTimeoutMillis is how long a broker may wait for its replicas. It is shorter than the request timeout, so that the
 	// response comes before the connection is given up.
 	ProduceTimeoutMillis int32
@@ -49,10 +45,6 @@ type Config struct {
 	// Seed makes the jitter repeatable.
 	Seed uint64
 }
-
-// BackpressureBatches is the Config.BackpressureBatches of a producer. A full request of 1 MiB has this number of batches of 4
-// KiB. Half and twice as many made no measurable difference.
-const BackpressureBatches = 256
 
 // TopicConfig is the part of a topic's configuration that the core needs.
 type TopicConfig struct {

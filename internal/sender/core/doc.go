@@ -31,10 +31,9 @@
 //   - It is a retry whose backoff is over.
 //   - The producer closes.
 //
-// A request also takes batches that would leave soon anyway (piggyback; see addLingeringBatches). While many small batches or
-// two requests are in flight to a broker, the next request waits briefly for a response (Config.BackpressureBatches). Two
-// requests hold it back only while no full batch is ready. For distant brokers, requests grow (window.go) and leave less often,
-// and a broker may get more connections (connections.go).
+// A request also takes batches that would leave soon anyway (piggyback; see addLingeringBatches). A request that would only wait at the
+// broker waits in the producer instead, unless a batch is full (pace.go). For distant brokers, requests grow (window.go), and a
+// broker may get more connections (connections.go).
 //
 // # Sequences
 //

@@ -18,6 +18,8 @@ const perTopicBytes = 24
 func (c *Core) drain(n *Node) bool {
 	r := c.newRequest(n)
 	r.window, r.drainedAt, r.slowStart = c.requestBytes(n), c.now, c.inSlowStart(n)
+	r.alone = n.requestsUnderWay() == 0
+	r.hasFullBatch = n.fullPartitions > 0
 	r.maxBytes = c.nextRequestBytes(n)
 	if c.transactional() {
 		r.Wire.TransactionalID, r.Unverified = c.Config.TransactionalID, !c.transaction.verified
@@ -35,6 +37,7 @@ func (c *Core) drain(n *Node) bool {
 	r.batchCount = len(r.Batches)
 	n.inFlightBatches += r.batchCount
 	n.lastDrainAt = c.now
+	n.pace.onRequest(r)
 	for _, sent := range r.Batches {
 		c.requeuePartition(sent.Partition) // its next batch may be due as well, for the next request
 	}

@@ -239,6 +239,7 @@ func (c *Core) OnDisconnected(now time.Duration, n *Node, clean bool) {
 	n.Conn = nil
 	c.markDown(n)
 	c.resetWindow(&n.window)
+	n.pace = pace{}
 	if clean { // reconnect at once, unless the broker closes each connection
 		n.Failures, n.retryAt = 0, max(now, n.acks0Closes.since+c.Config.Reconnect.Min)
 		n.leader.SetStalled(0)

@@ -41,6 +41,7 @@ type Node struct {
 	lastDrainAt      time.Duration // when the last request was filled
 	window           requestSizeWindow
 	inFlightLimit    inFlightLimit
+	pace             pace
 	slowStart        slowStart
 	inFlightBytes    int        // in the requests in flight
 	commitMax        int        // limit of bytes on a distant connection that may be one of several; 0 for none
@@ -60,9 +61,12 @@ type Node struct {
 	FailingSince FailingSince
 }
 
+// requestsUnderWay returns the number of requests that are in flight or being encoded.
+func (n *Node) requestsUnderWay() int { return n.inFlightRequests + len(n.encodingRequests) }
+
 // freeRequestSlots returns how many more requests the node accepts.
 func (n *Node) freeRequestSlots(limit int) int {
-	return limit - n.inFlightRequests - len(n.encodingRequests)
+	return limit - n.requestsUnderWay()
 }
 
 // updateFullPartitionCount updates the number of full partitions, which are ready partitions whose batch is full or takes no more records. It must

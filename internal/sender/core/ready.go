@@ -10,10 +10,10 @@ import (
 
 // When a batch leaves is decided by these functions, in this order:
 //
-//	nextSend           may the partition send at all? It needs a producer id, a leader, no doubts, and a slot for one more batch
-//	readiness          why, and when: a retry, its size, the closing producer, a caller who waits, its linger
-//	nextRequestTime         has the broker so much to do that the request should wait and grow? See also slowstart.go
-//	piggyback          which other batches would leave soon anyway, and go with it?
+//	nextSend             may the partition send at all? It needs a producer id, a leader, no doubts, and a slot for one more batch
+//	sendReasonAndTime    why, and when: a retry, its size, the closing producer, a caller who waits, its linger
+//	nextRequestTime      would the request only wait at the broker, or take a slot too soon? See pace.go and slowstart.go
+//	addLingeringBatches  which other batches would leave soon anyway, and go with it?
 //
 // linger.ms counts from a batch's first record. batch.size is applied while records are appended, which sets Batch.Full. That
 // size grows fourfold with each of the partition's batches in flight: PartitionConfig.FullBatchBytes in internal/accumulator/partition.go.
@@ -78,49 +78,38 @@ func (c *Core) sendReasonAndTime(p *Partition, b *Batch) (recordbatch.SendReason
 	return recordbatch.ReasonLinger, b.Created + p.Topic.Config.Linger
 }
 
-// backpressurePause is how long the next request waits at most because of the batches in flight. With five requests in flight,
-// five pauses are 20 ms, so where a response takes that long, all five are in use again.
-const backpressurePause = 4 * time.Millisecond
-
-// busyRequests is the number of requests that keep a broker busy. A broker works on one request of a connection at a time, and
-// has the next one buffered when that is done. A third one would only wait there, where no record can join it any more.
-const busyRequests = 2
-
 // nextRequestTime returns until when the next request to a node waits, or 0 if nothing holds it back. The time may have passed.
 func (c *Core) nextRequestTime(n *Node) time.Duration {
-	return max(c.backpressureUntil(n), c.slowStartWaitDeadline(n), n.slowStartUntil())
+	return max(c.turnTime(n), c.slotTime(n), c.slowStartWaitDeadline(n), n.slowStartUntil())
 }
 
-// backpressureUntil returns until when the next request to a node with ready partitions waits, or 0 if it does not. The cost of
-// batches and requests is in their number, not in their bytes, for the broker as for the client. Batches that wait become larger,
-// not more.
-func (c *Core) backpressureUntil(n *Node) time.Duration {
-	fillsRequest := n.fullPartitions*c.requestBytesMin() >= c.requestBytes(n) && !c.inSlowStart(n) // then waiting would gain nothing
-	busy := n.inFlightRequests+len(n.encodingRequests) >= busyRequests && !fillsRequest
-	switch {
-	case c.Config.BackpressureBatches == 0 || !busy && n.inFlightBatches < c.Config.BackpressureBatches:
-		return 0
-	case !c.hasWindowGrown(n):
-		return n.lastDrainAt + backpressurePause
-	case c.memoryPressure, c.closing, len(c.open.waiters) > 0: // callers are blocked, so no records come in the meantime
+// turnTime returns until when the next request would only wait at the broker; see pace.go. It returns 0 if waiting in the
+// producer is no better, because a batch is full or no more records will come.
+func (c *Core) turnTime(n *Node) time.Duration {
+	if n.fullPartitions > 0 || c.closing {
 		return 0
 	}
-	// A node with a wide window is far away and needs all its slots for the data. So that no slot is spent on a few records, a
-	// request waits for a tenth of a response's time (with five slots). The request for the last slot waits from the response
-	// that freed the slot.
-	since := n.lastDrainAt
-	if n.freeRequestSlots(c.Config.InFlightMax) == 1 {
-		since = max(since, n.window.lastResponseAt)
-	}
-	return since + n.window.lastLatency/time.Duration(2*c.Config.InFlightMax)
+	return n.pace.nextRequestTime(c.now, n.lastDrainAt, n.requestsUnderWay())
 }
 
-// smallRequestBatches is the number of batches that together cost about as much as a request does.
-const smallRequestBatches = 64
+// slotTime returns until when the next request waits so that the slots cover the whole way. If they were all spent at once on a few
+// records, the next records would wait for a whole round trip. The second request does not wait, and each further one a little
+// longer: the fifth of five for a fifth of the latency.
+func (c *Core) slotTime(n *Node) time.Duration {
+	fillsRequest := n.fullPartitions*c.requestBytesMin() >= c.requestBytes(n)
+	loneFlush := len(c.open.waiters) == 1 // several callers of Flush take turns, like those of Send
+	noRecordsCome := c.memoryPressure || c.closing || loneFlush
+	if n.requestsUnderWay() <= 1 || fillsRequest || noRecordsCome {
+		return 0
+	}
+
+	step := n.window.lastLatency / time.Duration(c.Config.InFlightMax) / 3
+	return n.lastDrainAt + time.Duration(n.requestsUnderWay()-1)*step
+}
 
 // addLingeringBatches adds batches of lingering partitions to the request if they would leave soon anyway. A request of their own
-// would cost more than the few records that they might still get are worth. Soon is within a quarter of their linger. For a small
-// request that leaves because a linger is over, it is within that linger: at a steady rate, a broker gets one request for each.
+// would cost more than the few records that they might still get are worth. Soon is within a quarter of their linger. For a request
+// with room that leaves because a linger is over, it is within that linger: at a steady rate, a broker gets one request for each.
 func (c *Core) addLingeringBatches(r *Request) {
 	n := r.Node
 	var lingered time.Duration
@@ -129,10 +118,11 @@ func (c *Core) addLingeringBatches(r *Request) {
 	}
 	soon := func(p *Partition) bool {
 		within := p.Topic.Config.Linger / 4
-		if len(r.Batches)+n.lingering.waiting <= smallRequestBatches && r.Bytes < r.maxBytes/2 {
+		if r.Bytes < r.maxBytes/2 {
 			within = max(within, lingered)
 		}
-		return p.reason == recordbatch.ReasonLinger && (p.slot.due <= c.now+within || c.memoryPressure && c.hasWindowGrown(n))
+		needsRoom := c.memoryPressure && c.hasWindowGrown(n)
+		return p.reason == recordbatch.ReasonLinger && (p.slot.due <= c.now+within || needsRoom)
 	}
 	for p := n.lingering.first(); p != nil && !r.full && soon(p); p = n.lingering.first() {
 		if !c.addToRequest(r, p, recordbatch.ReasonPiggyback) {

@@ -19,6 +19,8 @@ type Request struct {
 	window        int  // the node's requestBytes when the request was filled
 	maxBytes      int  // maximum size: window, or less if the link is slow
 	slowStart     bool // it left during the slow start; see slowstart.go
+	alone         bool // no other request was under way when it was filled
+	hasFullBatch  bool // a full batch was ready then
 	drainedAt     time.Duration
 	sentAt        time.Duration // when it was handed to its connection
 	inFlightBytes int           // bytes in flight to the node at that time, including this request

@@ -222,12 +222,11 @@ func (s *script) print(format string, args ...any) {
 	}
 }
 
-// configure sets the core's configuration: inflight, crowd, request (maximum bytes), first (initial bytes of requests), timeout
+// configure sets the core's configuration: inflight, request (maximum bytes), first (initial bytes of requests), timeout
 // (for a response), retries, encoders, halt, recorded (epochs are recorded). It also sets whether records are aged.
 func (s *script) configure(c *command) {
 	config := &s.core.Config
 	config.InFlightMax = c.number("inflight", config.InFlightMax)
-	config.BackpressureBatches = c.number("crowd", config.BackpressureBatches)
 	config.RequestBytesMax = c.number("request", config.RequestBytesMax)
 	config.RequestBytes = c.number("first", config.RequestBytes)
 	config.ProduceTimeoutMillis = int32(c.duration("timeout", time.Duration(config.ProduceTimeoutMillis)*time.Millisecond).Milliseconds())

@@ -81,7 +81,7 @@ func (c *Core) usedSlowStartShare(p *Partition) bool {
 // slowStartWaitDeadline returns until when a request of the slow start waits for the partitions that have not had their share, or 0. With a
 // large batch.size, records without a key take milliseconds to reach each next partition, and the slots must last until then.
 func (c *Core) slowStartWaitDeadline(n *Node) time.Duration {
-	if n.inFlightRequests < busyRequests || n.inFlightBatches+n.ready.waiting >= n.slowStart.shares || !c.inSlowStart(n) {
+	if n.inFlightRequests <= 1 || n.inFlightBatches+n.ready.waiting >= n.slowStart.shares || !c.inSlowStart(n) {
 		return 0
 	}
 	return n.lastDrainAt + max(n.RTT, n.window.lastLatency)/8

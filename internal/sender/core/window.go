@@ -151,6 +151,7 @@ func (c *Core) adjustWindow(r *Request, err error) {
 		return // there was no response
 	}
 	c.maybeAddConnections(r, bytes)
+	r.Node.pace.onResponse(c.now, r)
 	w.lastLatency, w.lastResponseAt = c.now-r.drainedAt, c.now
 	timeout := time.Duration(c.Config.ProduceTimeoutMillis) * time.Millisecond
 	took := cmp.Or(r.Latency(), c.now-r.sentAt) // the connection's clock leaves out the send loop's own work

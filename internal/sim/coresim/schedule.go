@@ -140,7 +140,6 @@ func (p *Simulator) newSchedule(setup *simgen.Setup, text io.Writer) *schedule {
 	s.core = core.New(core.Config{
 		InFlightMax: c.InFlightMax, ConnectionsMax: connectionsMax, RequestBytesMax: c.RequestBytesMax, Retries: c.Retries, RetryBackoff: retryBackoff(), Reconnect: retryBackoff(),
 		HaltOnFailure: c.Halt, CheckpointEpochs: c.Recorded, Encoders: c.Encoders, BrokerError: newBrokerError, Seed: setup.Seed,
-		BackpressureBatches:  int(setup.Seed % 8),                       // few, because there are few partitions; or none
 		RequestBytes:         c.RequestBytesMax / int(1+setup.Seed/8%3), // a third and half of it leave requests room to grow
 		ProduceTimeoutMillis: int32(c.RequestTimeout.Milliseconds() * 5 / 6),
 	}, effects{s})

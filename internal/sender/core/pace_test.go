@@ -1,0 +1,123 @@
+package core
+
+import (
+	"fmt"
+	"testing"
+	"time"
+)
+
+const (
+	ms       = time.Millisecond
+	nearby   = 200 * time.Microsecond
+	loadSpan = 500 // in the broker's response times
+)
+
+// withSlots returns the result of a load whose producer has that many slots, after a warm-up.
+func withSlots(t *testing.T, slots int, broker timedBroker, start func(*load) *load) loadResult {
+	l := newLoad(t, 12, broker)
+	l.core.Config.InFlightMax = slots
+	start(l).run(30 * (broker.way + broker.turn))
+	return l.run(loadSpan * (broker.way + broker.turn))
+}
+
+func steadily(l *load) *load { return l.atRate(500) }
+
+func waiting(l *load) *load { return l.fromCallers(64) }
+
+func requireAtMost(t *testing.T, what string, got, limit time.Duration) {
+	t.Helper()
+	if got > limit {
+		t.Errorf("%s is %v, want at most %v", what, got, limit)
+	}
+}
+
+func TestASlowBrokerNearbyIsAsQuickAsWithOneRequestInFlight(t *testing.T) {
+	for _, broker := range []timedBroker{{nearby, 7 * ms, 0}, {nearby, 10 * ms, 0.05}, {nearby, 40 * ms, 0.05}, {nearby, 16 * ms, 0.7}} {
+		for name, start := range map[string]func(*load) *load{"steady": steadily, "callers": waiting} {
+			t.Run(fmt.Sprint(broker.turn, " ", name), func(t *testing.T) {
+				five := withSlots(t, 5, broker, start)
+				one := withSlots(t, 1, broker, start)
+				requireAtMost(t, "the median", five.percentile(50), one.percentile(50)*11/10)
+				requireAtMost(t, "the 95th percentile", five.percentile(95), one.percentile(95)*11/10)
+			})
+		}
+	}
+}
+
+// Five requests in flight would give five and a half turns, and one would give one and a half times way and turn.
+func TestRequestsCoverTheWayToASlowBroker(t *testing.T) {
+	for _, broker := range []timedBroker{{10 * ms, 10 * ms, 0.1}, {40 * ms, 20 * ms, 0.1}} {
+		got := withSlots(t, 5, broker, steadily)
+		ideal := broker.way + broker.turn*3/2
+		requireAtMost(t, fmt.Sprint("the median at ", broker.way), got.percentile(50), ideal*11/10)
+	}
+}
+
+func TestABrokerThatWorksOnRequestsAtOnceGetsThemAll(t *testing.T) {
+	for _, broker := range []timedBroker{{10 * ms, 0, 0.05}, {50 * ms, 0, 0.05}, {50 * ms, 0, 0.5}, {250 * ms, 0, 0.3}} {
+		for name, start := range map[string]func(*load) *load{"steady": steadily, "callers": waiting} {
+			t.Run(fmt.Sprint(broker.way, " ", broker.jitter, " ", name), func(t *testing.T) {
+				// Responses come in order, so with jitter most requests take as long as a slow one.
+				slow := time.Duration(float64(broker.way) * (1 + broker.jitter/2))
+				got := withSlots(t, 5, broker, start)
+				requireAtMost(t, "the median", got.percentile(50), slow*14/10)
+			})
+		}
+	}
+}
+
+func TestThePaceFollowsABrokerThatChanges(t *testing.T) {
+	const linger = 5 * ms
+	fast := timedBroker{way: 2 * ms, turn: nearby, jitter: 0.1}
+	slow := timedBroker{way: 2 * ms, turn: 40 * ms, jitter: 0.1}
+	atOnce := timedBroker{way: 200 * ms, jitter: 0.1}
+
+	l := newLoad(t, 12, fast).atRate(500)
+	for i, phase := range []struct {
+		broker timedBroker
+		median time.Duration
+	}{
+		{fast, linger + fast.way},
+		{slow, 70 * ms},
+		{fast, linger + fast.way},
+		{slow, 70 * ms},
+		{atOnce, 250 * ms},
+		{fast, linger + fast.way},
+		{slow, 70 * ms},
+	} {
+		l.broker = phase.broker
+		responseTime := max(phase.broker.way+phase.broker.turn, linger)
+		l.run(50 * responseTime)
+		requireAtMost(t, fmt.Sprint("the median in phase ", i), l.run(100*responseTime).percentile(50), phase.median)
+	}
+}
+
+// Full batches keep all slots in use, so no request leaves alone by itself afterwards.
+func TestAQueueThatABurstLeftBehindIsDissolved(t *testing.T) {
+	l := newLoad(t, 12, timedBroker{way: nearby, turn: 40 * ms})
+	l.valueBytes = 20 << 10
+	l.atRate(200).run(200 * ms)
+	l.valueBytes = 10
+	l.run(3 * time.Second)
+	requireAtMost(t, "the median", l.run(3*time.Second).percentile(50), 70*ms)
+}
+
+func TestABrokerGetsOneRequestForEachLingerWithAnyNumberOfPartitions(t *testing.T) {
+	for _, partitions := range []int{12, 200, 2000} {
+		l := newLoad(t, partitions, timedBroker{way: nearby, turn: nearby}).atRate(20_000)
+		l.run(50 * ms)
+		if got := l.run(500 * ms).requests; got > 100 {
+			t.Errorf("%d partitions: %d requests in 100 lingers", partitions, got)
+		}
+	}
+}
+
+// Neither can join the other's request, so holding one back would only leave the broker idle.
+func TestTwoCallersKeepTheBrokerBusy(t *testing.T) {
+	broker := timedBroker{way: nearby, turn: ms, jitter: 0.5}
+	got := withSlots(t, 5, broker, func(l *load) *load { return l.fromCallers(2) })
+	possible := int(loadSpan * (broker.way + broker.turn) / broker.turn)
+	if got.requests < possible*95/100 {
+		t.Errorf("%d requests in the time for %d", got.requests, possible)
+	}
+}
