@@ -27,7 +27,8 @@ func (c *Core) countConnectFailure(n *Node, err error) {
 
 // OnProducerIDFailed handles a failed attempt to get a producer id.
 func (c *Core) OnProducerIDFailed(now time.Duration, err error) {
-	c.now, c.ProducerIDErr = now, err
+	c.now = now
+	c.ProducerIDErr = err
 	if _, unreachable := errors.AsType[*broker.ConnectError](err); unreachable {
 		c.countFailedAttempt(&c.idCountedAt, err, (*Partition).needsProducerID)
 	}
@@ -36,7 +37,8 @@ func (c *Core) OnProducerIDFailed(now time.Duration, err error) {
 // countFailedAttempt counts an attempt without a request for all waiting batches of the partitions that waits selects, and fails the
 // batches that have no attempts left. countedAt is when such an attempt was last counted.
 func (c *Core) countFailedAttempt(countedAt *time.Duration, err error, waits func(p *Partition) bool) {
-	if c.Config.Retries < 0 || c.Config.OutageTimeout == 0 && *countedAt != 0 && c.now-*countedAt < attemptIntervalMin {
+	countedJustNow := c.Config.OutageTimeout == 0 && *countedAt != 0 && c.now-*countedAt < attemptIntervalMin
+	if c.Config.Retries < 0 || countedJustNow {
 		return
 	}
 	*countedAt = c.now
@@ -68,10 +70,12 @@ func (c *Core) countOutageAttempt(b *Batch) bool {
 		b.unsentAttempts++
 		return c.retriesExhausted(b)
 	}
+
 	if !c.Config.ShareRetries && b.partition.batches[0] != b {
 		return false
 	}
-	if b.outage.attempts++; b.outage.attempts == 1 {
+	b.outage.attempts++
+	if b.outage.attempts == 1 {
 		b.outage.since = c.now
 		if n := b.partition.leader; n != nil && n.state == connDown {
 			b.outage.since = max(n.dialedAt, b.Created) // the dial may have taken long

@@ -45,6 +45,7 @@ func Classify(code int16) ErrorClass {
 	case kerr.InvalidRecord, kerr.InvalidTimestamp:
 		return ClassInvalidRecords
 	}
+
 	if known.Retriable {
 		return ClassMaybeWritten
 	}

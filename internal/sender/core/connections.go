@@ -82,25 +82,31 @@ func (c *Core) maxConnections(first *Node) int {
 // maybeAddConnections counts the bytes of a completed request. It opens more connections if the request's connection is held back, and limits
 // the bytes in flight on each connection of a distant broker that may have several.
 func (c *Core) maybeAddConnections(r *Request, bytes int) {
-	n, first := r.Node, r.Node.first
+	n := r.Node
+	first := r.Node.first
 	first.connections.bytes += bytes
 	n.commitMax = 0
 	least := n.minBytesToFillLink(r.Limit)
 	if r.Limit.Rate == 0 && least == 0 {
 		return
 	}
-	have, limit := len(first.usableConns()), c.maxConnections(first)
+
+	have := len(first.usableConns())
+	limit := c.maxConnections(first)
 	if have < limit {
 		limit = min(limit, c.reassignablePartitions(first))
 	}
+
 	if have < limit {
 		c.addConnections(r, have, limit)
 	}
 	if least == 0 || limit <= 1 {
 		return
 	}
+
 	// Unless connections are coming, the limit doubles with each round trip that uses it.
-	if n.commitMax = least; first.connections.dialing == 0 {
+	n.commitMax = least
+	if first.connections.dialing == 0 {
 		n.commitMax = max(least, 2*r.inFlightBytes)
 	}
 }
@@ -115,13 +121,17 @@ func (n *Node) minBytesToFillLink(limit broker.ThroughputLimit) int {
 }
 
 // addConnections opens connections if the request's connection limits partitions that could have their own. The broker has "have"
-// connections in use and may have "most".
+// connections in use and may have "limit".
 func (c *Core) addConnections(r *Request, have, limit int) {
-	first, rate := r.Node.first, r.Limit.Rate
+	first := r.Node.first
+	rate := r.Limit.Rate
 	s := &first.connections
-	if rate == 0 || s.dialing > 0 || c.now < s.scaleUpAt || have > 1 && rate < s.ratePerConn/2 { // the last: they share a link that is full
+	tooSoon := s.dialing > 0 || c.now < s.scaleUpAt
+	linkIsFull := have > 1 && rate < s.ratePerConn/2 // the connections only share it
+	if rate == 0 || tooSoon || linkIsFull {
 		return
 	}
+
 	more := c.connectionsForBacklog(r.Node)
 	if more == 0 {
 		return
@@ -129,12 +139,14 @@ func (c *Core) addConnections(r *Request, have, limit int) {
 	if have == 1 || rate > s.ratePerConn {
 		s.ratePerConn = rate
 	}
+
 	open := 1
 	for _, f := range s.extra {
 		if f.state != connDown { // including those that are being given up
 			open++
 		}
 	}
+
 	more = min(max(have, more), limit-open)
 	for range more {
 		// Until they have their own responses, the new connections together get what one may have in flight.
@@ -145,13 +157,14 @@ func (c *Core) addConnections(r *Request, have, limit int) {
 // connectionsForBacklog returns for how many more connections the partitions on a connection have data waiting: one for each partition with a
 // full batch, or for each initialInFlightBytes bytes in smaller batches. One partition stays where it is.
 func (c *Core) connectionsForBacklog(n *Node) int {
-	busy, full, bytes := 0, 0, 0
+	var busy, full, bytes int
 	for p := range c.Partitions() {
 		if p.leader != n || p.Idle() || p.Topic.Config.Acks == 0 {
 			continue
 		}
 		q := c.QueueState(p)
-		busy, bytes = busy+1, bytes+q.RecordsBytes
+		busy++
+		bytes += q.RecordsBytes
 		if q.Batches > 0 && q.RecordsBytes+recordbatch.BatchHeaderLen >= p.Part.Settings.BatchBytes {
 			full++
 		}
@@ -180,8 +193,13 @@ func (c *Core) dialExtraConn(first *Node, limit inFlightLimit, commitMax int) {
 		n.first = first
 		s.extra = append(s.extra, n)
 	}
+
 	n := s.extra[i]
-	n.Address, n.state, n.spare, n.inFlightLimit, n.commitMax = first.Address, connDialing, false, limit, commitMax
+	n.Address = first.Address
+	n.state = connDialing
+	n.spare = false
+	n.inFlightLimit = limit
+	n.commitMax = commitMax
 	n.slowStart = slowStart{responses: slowStartResponses} // the first connection has measured the link
 	c.effects.Connect(n)
 }
@@ -192,14 +210,18 @@ func (c *Core) handleExtraDial(n *Node) {
 	first := n.first
 	s := &first.connections
 	s.scaleUpAt = c.now + scaleUpInterval
-	if s.dialing--; s.dialing > 0 {
+	s.dialing--
+	if s.dialing > 0 {
 		if n.state == connUp && c.now >= s.quotaUntil {
 			c.assignPartitions(n)
 		}
 		return
 	}
+
 	if s.refused { // other clients at this address need connections too
-		s.refused, s.refusedMax, s.refusedUntil = false, max(len(first.usableConns())/2, 1), c.now+refusalCooldown
+		s.refused = false
+		s.refusedMax = max(len(first.usableConns())/2, 1)
+		s.refusedUntil = c.now + refusalCooldown
 	}
 	c.markSurplusConns(first, c.maxConnections(first))
 	c.distributePartitions(first)
@@ -228,10 +250,12 @@ func (c *Core) closeSurplusConn(n *Node) {
 func (c *Core) assignPartitions(n *Node) {
 	planned := []*Node{n.first}
 	for _, f := range n.first.connections.extra {
-		if f.state == connDialing || f.state == connUp && !f.spare {
+		usable := f.state == connUp && !f.spare
+		if usable || f.state == connDialing {
 			planned = append(planned, f)
 		}
 	}
+
 	turn := 0
 	for p := range c.Partitions() {
 		if p.leader == nil || p.leader.first != n.first || p.Topic.Config.Acks == 0 {
@@ -249,16 +273,21 @@ func (c *Core) assignPartitions(n *Node) {
 // distributePartitions distributes a broker's partitions over its connections in turn.
 func (c *Core) distributePartitions(n *Node) {
 	s := &n.connections
-	s.since, s.bytes, s.nextIndex = c.now, 0, 0
+	s.since = c.now
+	s.bytes = 0
+	s.nextIndex = 0
 	used := n.usableConns()
-	if s.scaleDownAt = 0; slices.ContainsFunc(s.extra, func(f *Node) bool { return f.state == connUp }) {
+	s.scaleDownAt = 0
+	if slices.ContainsFunc(s.extra, func(f *Node) bool { return f.state == connUp }) {
 		s.scaleDownAt = c.now + scaleDownInterval
 	}
+
 	for p := range c.Partitions() {
 		if p.leader != nil && p.leader.first == n {
 			c.assignConnection(p, used)
 		}
 	}
+
 	for _, f := range s.extra {
 		c.closeSurplusConn(f)
 	}
@@ -269,7 +298,8 @@ func (c *Core) distributePartitions(n *Node) {
 // flight.
 func (c *Core) assignConnection(p *Partition, used []*Node) {
 	s := &p.leader.first.connections
-	if p.nextConn = used[0]; p.Topic.Config.Acks != 0 {
+	p.nextConn = used[0]
+	if p.Topic.Config.Acks != 0 {
 		p.nextConn = used[s.nextIndex%len(used)]
 		s.nextIndex++
 	}
@@ -279,7 +309,8 @@ func (c *Core) assignConnection(p *Partition, used []*Node) {
 // switchConnection moves a partition without batches in flight to the connection that it was assigned to.
 func (p *Partition) switchConnection() {
 	to := p.nextConn
-	if p.nextConn = nil; to.state != connUp || to.spare {
+	p.nextConn = nil
+	if to.state != connUp || to.spare {
 		to = to.first
 	}
 	if to != p.leader {
@@ -297,9 +328,12 @@ func (c *Core) maybeCloseConnections(n *Node) {
 	}
 	used := len(n.usableConns())
 	needed := s.bytes/int((c.now-s.since)/time.Millisecond+1)*1000 > s.ratePerConn*used/4
-	if !needed && c.markSurplusConns(n, (used+1)/2) || used == 1 {
+	if !needed || used == 1 {
+		c.markSurplusConns(n, (used+1)/2)
 		c.distributePartitions(n)
 		return
 	}
-	s.since, s.bytes, s.scaleDownAt = c.now, 0, c.now+scaleDownInterval
+	s.since = c.now
+	s.bytes = 0
+	s.scaleDownAt = c.now + scaleDownInterval
 }

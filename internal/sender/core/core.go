@@ -145,6 +145,7 @@ func (c *Core) OnAppend(now time.Duration, p *Partition, waiter bool, fresh []*r
 			c.failQueuedBatch(p, b, c.partitionStopError(p), "queue")
 		}
 	}
+
 	if len(p.batches) == 0 {
 		return
 	}
@@ -169,13 +170,21 @@ func (c *Core) requeuePartition(p *Partition) {
 	if p.leader == nil {
 		return
 	}
-	if p.reason = why; why == recordbatch.ReasonFull {
+
+	p.reason = why
+	if why == recordbatch.ReasonFull {
 		c.closeFirstBatch(p)
 	}
-	p.leader.updateFullPartitionCount(p, leaves && due <= c.now && (why == recordbatch.ReasonFull || why == recordbatch.ReasonRetry || why == recordbatch.ReasonClose))
-	if leaves && (due <= c.now && p.slot.isReady() || due > c.now && p.slot.isDueAt(due)) {
+	ready := leaves && due <= c.now
+	takesNoMore := why == recordbatch.ReasonFull || why == recordbatch.ReasonRetry || why == recordbatch.ReasonClose
+	p.leader.updateFullPartitionCount(p, ready && takesNoMore)
+
+	staysReady := ready && p.slot.isReady()
+	staysLingering := leaves && !ready && p.slot.isDueAt(due)
+	if staysReady || staysLingering {
 		return // and the partition keeps its turn
 	}
+
 	p.slot.dequeue()
 	switch {
 	case !leaves:
@@ -215,11 +224,18 @@ func (c *Core) maybeSend(n *Node) {
 	if n.ready.waiting == 0 || !c.ensureConnected(n) {
 		return
 	}
-	for n.ready.waiting > 0 && n.state == connUp && n.freeRequestSlots(c.Config.InFlightMax) > 0 && c.encoding < c.Config.Encoders && !c.isInFlightFull(n) {
+	for n.ready.waiting > 0 && c.hasRoomForRequest(n) {
 		if c.nextRequestTime(n) > c.now || !c.drain(n) {
 			return
 		}
 	}
+}
+
+// hasRoomForRequest reports whether the node is connected, and a slot, a worker and room on the link are free for another request.
+func (c *Core) hasRoomForRequest(n *Node) bool {
+	hasSlot := n.state == connUp && n.freeRequestSlots(c.Config.InFlightMax) > 0
+	hasWorker := c.encoding < c.Config.Encoders
+	return hasSlot && hasWorker && !c.isInFlightFull(n)
 }
 
 // ensureConnected reports whether the node accepts requests now. It opens a connection if there is none and retryAt has come.
@@ -229,7 +245,8 @@ func (c *Core) ensureConnected(n *Node) bool {
 		return n.first.throttledUntil <= c.now
 	case connDown:
 		if n.retryAt <= c.now {
-			n.state, n.dialedAt = connDialing, c.now
+			n.state = connDialing
+			n.dialedAt = c.now
 			c.effects.Connect(n)
 		}
 	}
@@ -296,12 +313,15 @@ func (c *Core) requestProducerID() {
 
 // SetProducerID handles a new producer id, or the error if the cluster gives none.
 func (c *Core) SetProducerID(now time.Duration, id idempotence.ProducerID, err error) {
-	c.now, c.ProducerIDErr = now, nil
+	c.now = now
+	c.ProducerIDErr = nil
 	if err != nil {
 		c.failBatchesWithoutProducerID(err)
 		return
 	}
-	c.id, c.haveID = id, true
+
+	c.id = id
+	c.haveID = true
 	for _, t := range c.topics {
 		for _, p := range t.partitions {
 			if p.awaitsID {
@@ -336,6 +356,7 @@ func (c *Core) Tick(now time.Duration) {
 		}
 		c.maybeCloseConnections(n)
 	}
+
 	c.maybeSendAll()
 	if c.refreshLeadersAt != 0 && c.refreshLeadersAt <= now {
 		c.refreshLeadersAt = 0
@@ -364,6 +385,7 @@ func (c *Core) NextTick() time.Duration {
 	if c.open.earliest != 0 {
 		next = earliestTime(next, max(c.open.earliest, c.noExpiryUntil))
 	}
+
 	if c.open.oldestWaiting() != nil {
 		next = earliestTime(next, c.closeAgedAt)
 	}
@@ -380,7 +402,7 @@ func (c *Core) NextTick() time.Duration {
 			next = earliestTime(next, n.retryAt)
 		case n.state == connUp && n.first.throttledUntil > c.now:
 			next = earliestTime(next, n.first.throttledUntil)
-		case n.state == connUp && n.freeRequestSlots(c.Config.InFlightMax) > 0 && c.encoding < c.Config.Encoders && !c.isInFlightFull(n):
+		case c.hasRoomForRequest(n):
 			next = earliestTime(next, c.nextRequestTime(n))
 		}
 	}

@@ -17,13 +17,17 @@ const perTopicBytes = 24
 // order, then batches that would leave soon anyway. All its batches have the same acks, and it has one batch of each partition.
 func (c *Core) drain(n *Node) bool {
 	r := c.newRequest(n)
-	r.window, r.drainedAt, r.slowStart = c.requestBytes(n), c.now, c.inSlowStart(n)
+	r.window = c.requestBytes(n)
+	r.drainedAt = c.now
+	r.slowStart = c.inSlowStart(n)
 	r.alone = n.requestsUnderWay() == 0
 	r.hasFullBatch = n.fullPartitions > 0
 	r.maxBytes = c.nextRequestBytes(n)
 	if c.transactional() {
-		r.Wire.TransactionalID, r.Unverified = c.Config.TransactionalID, !c.transaction.verified
+		r.Wire.TransactionalID = c.Config.TransactionalID
+		r.Unverified = !c.transaction.verified
 	}
+
 	n.ready.forEachReady(c.now, func(p *Partition) (served, last bool) {
 		served = c.addToRequest(r, p, p.reason)
 		return served, r.full
@@ -32,6 +36,7 @@ func (c *Core) drain(n *Node) bool {
 		c.recycleRequest(r)
 		return false
 	}
+
 	cramped := r.full && n.ready.waiting > 0
 	c.addLingeringBatches(r)
 	r.batchCount = len(r.Batches)
@@ -41,6 +46,7 @@ func (c *Core) drain(n *Node) bool {
 	for _, sent := range r.Batches {
 		c.requeuePartition(sent.Partition) // its next batch may be due as well, for the next request
 	}
+
 	n.encodingRequests = append(n.encodingRequests, r)
 	r.tookLastSlot = cramped && n.freeRequestSlots(c.Config.InFlightMax) <= 0
 	c.sendCompressedRequests(n)
@@ -55,6 +61,7 @@ func (c *Core) addToRequest(r *Request, p *Partition, why recordbatch.SendReason
 		p.leader.dequeue(p)
 		return true
 	}
+
 	if len(r.Batches) > 0 && r.acks != p.Topic.Config.Acks {
 		return false
 	}
@@ -62,6 +69,7 @@ func (c *Core) addToRequest(r *Request, p *Partition, why recordbatch.SendReason
 	if c.splitForSlowStart(r, p, b) || c.splitToFit(r, p, b) {
 		b = p.nextBatch(c.inFlightMax(p))
 	}
+
 	if c.checkpointEpoch(p, b) {
 		p.leader.dequeue(p)
 		return true
@@ -70,6 +78,7 @@ func (c *Core) addToRequest(r *Request, p *Partition, why recordbatch.SendReason
 	if last := len(r.Batches) - 1; last >= 0 {
 		before = r.Batches[last].Partition
 	}
+
 	bytes := batchWireBytes(b, p, before)
 	if len(r.Batches) > 0 && r.Bytes+bytes > r.maxBytes {
 		// The batch is closed now and leaves with the next request. Looking for another one that still fits would close all the
@@ -78,6 +87,7 @@ func (c *Core) addToRequest(r *Request, p *Partition, why recordbatch.SendReason
 		p.leader.updateFullPartitionCount(p, p.slot.isReady())
 		return false
 	}
+
 	p.leader.dequeue(p)
 	r.acks = p.Topic.Config.Acks
 	r.Bytes += bytes
@@ -99,6 +109,7 @@ func (c *Core) assignSequence(r *Request, p *Partition, b *Batch, why recordbatc
 	} else {
 		b.SetProducerState(recordbatch.NoProducerID, recordbatch.NoEpoch, recordbatch.NoSequence)
 	}
+
 	c.effects.BatchSent(p, b, why)
 	b.markDequeued()
 	b.State = Encoding
@@ -106,7 +117,8 @@ func (c *Core) assignSequence(r *Request, p *Partition, b *Batch, why recordbatc
 	b.outage = outage{}
 	b.Attempts++
 	b.unresolvedElsewhere = b.mayBeOnFormerLeader(r.Node)
-	b.Broker, b.sentAt = r.Node.ID, c.now
+	b.Broker = r.Node.ID
+	b.sentAt = c.now
 	b.Retain()
 	p.InFlight++
 	if p.Topic.Config.Codec != recordbatch.Uncompressed && !b.CompressionAttempted() {
@@ -139,7 +151,8 @@ func (c *Core) sendCompressedRequests(n *Node) {
 			continue
 		}
 		c.removeFailedBatches(r)
-		if c.removeOutOfOrderBatches(r); len(r.Batches) == 0 {
+		c.removeOutOfOrderBatches(r)
+		if len(r.Batches) == 0 {
 			c.recycleRequest(r)
 			continue
 		}
@@ -148,7 +161,8 @@ func (c *Core) sendCompressedRequests(n *Node) {
 		}
 		n.inFlightRequests++
 		n.inFlightBytes += r.Bytes
-		r.sentAt, r.inFlightBytes = c.now, n.inFlightBytes
+		r.sentAt = c.now
+		r.inFlightBytes = n.inFlightBytes
 		if !c.effects.Send(n, r) {
 			n.inFlightRequests--
 			n.inFlightBytes -= r.Bytes

@@ -43,7 +43,8 @@ func (c *Core) completeFlushes() {
 // pressureBatches at a time. Otherwise a small buffer would make all batches small. Each call goes on where the last one ended,
 // because thousands of batches may be ready already, until a response, a connection or a leader changes what can be sent.
 func (c *Core) OnMemoryPressure(now time.Duration) {
-	c.now, c.memoryPressure = now, true
+	c.now = now
+	c.memoryPressure = true
 	hurried := 0
 	for b := c.open.firstUnsearched(); b != nil && hurried < pressureBatches; b = b.next {
 		c.open.searched = b
@@ -58,7 +59,8 @@ func (c *Core) OnMemoryPressure(now time.Duration) {
 
 // Close makes all batches leave without lingering from now on.
 func (c *Core) Close(now time.Duration) {
-	c.now, c.closing = now, true
+	c.now = now
+	c.closing = true
 	c.skipAllLingers(recordbatch.ReasonClose)
 }
 
@@ -104,10 +106,14 @@ func (c *Core) expireBatches() {
 	var olderAckedAt time.Duration
 	awaitsAttempt := false
 	for b := range c.open.all() {
-		if olderAckedAt = max(olderAckedAt, b.olderAckedAt); olderAckedAt != 0 {
+		olderAckedAt = max(olderAckedAt, b.olderAckedAt)
+		if olderAckedAt != 0 {
 			b.deadline = max(b.deadline, olderAckedAt+b.Topic().Config.DeliveryTimeout)
 		}
-		awaitsAttempt = awaitsAttempt || c.Config.InputCanWait && b.State == InFlight && b.sentAt < b.deadline
+		sentInTime := b.State == InFlight && b.sentAt < b.deadline
+		if c.Config.InputCanWait && sentInTime {
+			awaitsAttempt = true
+		}
 		switch {
 		case b.deadline > c.now:
 			c.open.earliest = earliestTime(c.open.earliest, b.deadline)
@@ -158,6 +164,7 @@ func (c *Core) abortBatch(b *Batch, err error) {
 		c.requeuePartition(p)
 		return
 	}
+
 	switch b.State {
 	case Fresh, Waiting:
 		c.failQueuedBatch(p, b, err, "queue")
@@ -174,7 +181,8 @@ func (c *Core) abortBatch(b *Batch, err error) {
 func (c *Core) failUnsentBatch(p *Partition, b *Batch, f *recordbatch.Failure) {
 	f.Attempts-- // this attempt does not take place
 	c.open.remove(b)
-	b.State, b.abandoned = Ended, f
+	b.State = Ended
+	b.abandoned = f
 	c.abandoned++
 	if c.Config.HaltOnFailure {
 		c.haltPartition(p, f)

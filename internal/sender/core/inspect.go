@@ -64,17 +64,21 @@ func (c *Core) QueueState(p *Partition) QueueState {
 	if p.Idle() {
 		return q
 	}
+
 	q.Oldest = p.batches[0].Created
 	for _, b := range p.batches {
 		if !b.isWaiting() {
 			continue
 		}
-		if q.Batches++; q.Batches == 1 {
+		q.Batches++
+		if q.Batches == 1 {
 			q.OldestWaiting = b.Created
 		}
 		records, bytes := p.Part.BatchSize(b.Batch)
-		q.Records, q.RecordsBytes = q.Records+records, q.RecordsBytes+bytes
+		q.Records += records
+		q.RecordsBytes += bytes
 	}
+
 	if q.Batches > 0 {
 		q.Wait, q.Due = c.waitReason(p)
 	}
@@ -89,7 +93,7 @@ func (c *Core) waitReason(p *Partition) (WaitReason, time.Duration) {
 		return WaitHalted, 0
 	case n == nil:
 		return WaitLeader, 0
-	case p.checkpointing || p.awaitsID || p.Topic.Config.Idempotent && p.seq == nil:
+	case p.checkpointing || p.needsProducerID():
 		return WaitProducerID, 0
 	case p.unresolved.Stage != idempotence.Settled && p.unresolved.probe == nil:
 		return WaitRecovery, 0

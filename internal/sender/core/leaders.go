@@ -41,7 +41,8 @@ func (c *Core) AddPartitions(t *Topic, partitions []*accumulator.Partition) {
 	}
 	for _, part := range partitions {
 		p := &Partition{Part: part, Topic: t, epoch: -1}
-		t.partitions, c.partitions = append(t.partitions, p), append(c.partitions, p)
+		t.partitions = append(t.partitions, p)
+		c.partitions = append(c.partitions, p)
 		part.ID = len(c.partitions)
 	}
 }
@@ -56,7 +57,8 @@ func (c *Core) Partition(part *accumulator.Partition) *Partition {
 
 // UpdateLeaders handles new leaders of partitions.
 func (c *Core) UpdateLeaders(now time.Duration, updates []Leader) {
-	c.now, c.open.searched = now, nil
+	c.now = now
+	c.open.searched = nil
 	for i := range updates {
 		c.updateLeader(&updates[i])
 	}
@@ -71,16 +73,19 @@ func (c *Core) updateLeader(update *Leader) {
 	if p == nil {
 		return
 	}
+
 	leader := c.node(update.Leader)
 	if p.leader != nil && p.leader.first == leader {
 		leader = p.leader // the partition stays on its connection
 	}
 	fresh := p.id == [16]byte{} && p.leader == nil // no batch of it was ever sent
-	another, was := c.setTopicID(p, update.TopicID), p.gone
-	p.gone = update.Gone && (was || another || fresh) // a topic loses no partitions: without a new id, the response is old
-	if leader == p.leader && update.Epoch == p.epoch && !another && p.gone == was {
+	recreated := c.setTopicID(p, update.TopicID)
+	wasGone := p.gone
+	p.gone = update.Gone && (wasGone || recreated || fresh) // a topic loses no partitions: without a new id, the response is old
+	if leader == p.leader && update.Epoch == p.epoch && !recreated && p.gone == wasGone {
 		return
 	}
+
 	if p.leader != nil {
 		p.leader.dequeue(p)
 	}
@@ -88,14 +93,17 @@ func (c *Core) updateLeader(update *Leader) {
 		// The cause of the last failure is gone (KIP-951; Java's ProducerBatch.hasLeaderChangedForTheOngoingRetry), so the
 		// backoff ends now. Until the time when it would have ended, a further new leader does not end the next backoff.
 		// Otherwise, if a broker named a new leader with each rejection, retries would have no backoff at all.
-		p.skippedBackoffUntil, p.backoffUntil = p.backoffUntil, 0
+		p.skippedBackoffUntil = p.backoffUntil
+		p.backoffUntil = 0
 	}
+
 	if p.seq != nil {
 		p.seq.OnLeaderChange()
 	}
 	if doubtful := p.hasUnresolved() && p.seq != nil && !p.Topic.describeDenied; (doubtful || p.unresolved.Stage != idempotence.Settled) && p.unresolved.proven == nil {
 		p.markNeedsLeaderQuery() // ask the new leader: it may not recognize batches that the old one would have
 	}
+
 	switch {
 	case leader == nil:
 		p.Part.SetLeader(nil)
@@ -106,10 +114,12 @@ func (c *Core) updateLeader(update *Leader) {
 			p.Part.SetLastError(nil)
 		}
 	}
-	another = leader != p.leader
-	p.leader, p.epoch = leader, update.Epoch
+
+	moved := leader != p.leader
+	p.leader = leader
+	p.epoch = update.Epoch
 	c.verifyAcked(p)
-	if another {
+	if moved {
 		p.nextConn = nil
 		if leader != nil && len(leader.connections.extra) > 0 && (p.InFlight == 0 || p.Topic.Config.Idempotent) {
 			c.assignConnection(p, leader.usableConns())
@@ -124,7 +134,8 @@ func (c *Core) updateLeader(update *Leader) {
 // the new one.
 func (c *Core) setTopicID(p *Partition, id [16]byte) (another bool) {
 	known := p.id
-	p.Topic.ID, p.id = id, id
+	p.Topic.ID = id
+	p.id = id
 	switch {
 	case known == id:
 		return false
@@ -134,6 +145,7 @@ func (c *Core) setTopicID(p *Partition, id [16]byte) (another bool) {
 		}
 		return false
 	}
+
 	if c.Config.CheckpointEpochs {
 		c.effects.Interrupt(p, idempotence.ErrRecreated)
 	}
@@ -141,15 +153,19 @@ func (c *Core) setTopicID(p *Partition, id [16]byte) (another bool) {
 		c.handleRecreatedTopic(p)
 		return true
 	}
+
 	if p.seq != nil {
 		c.ackImpliedBatches(p, nil)
 		p.unresolved = unresolvedSequences{InDoubtResolver: idempotence.InDoubtResolver{Round: p.unresolved.Round + 1}}
 		p.seq = c.sequences.GetOrCreate(id, p.Topic.Name, p.Part.Number, c.id)
 		p.gap = true
 	}
+
 	p.Topic.describeDenied = false
 	for _, b := range p.batches { // including batches in flight, whose sequences mean nothing in the new topic
-		b.hasSequence, b.unresolved, b.rejection = false, false, nil
+		b.hasSequence = false
+		b.unresolved = false
+		b.rejection = nil
 	}
 	return true
 }
@@ -198,13 +214,17 @@ func (c *Core) updateAddress(n *Node, address string) {
 	if n.state == connUp {
 		n.state = connClosing
 	}
-	n.retryAt, n.Failures = 0, 0
+	n.retryAt = 0
+	n.Failures = 0
 }
 
 // OnConnected handles a new connection to the node.
 func (c *Core) OnConnected(now time.Duration, n *Node, conn *broker.Conn) {
-	c.now, c.open.searched = now, nil
-	n.state, n.Failures, n.Conn = connUp, 0, conn
+	c.now = now
+	c.open.searched = nil
+	n.state = connUp
+	n.Failures = 0
+	n.Conn = conn
 	c.verifyAfterReconnect(n)
 	n.acks0Closes.onConnect(now)
 	n.leader.SetStalled(0)
@@ -241,11 +261,13 @@ func (c *Core) OnDisconnected(now time.Duration, n *Node, clean bool) {
 	c.resetWindow(&n.window)
 	n.pace = pace{}
 	if clean { // reconnect at once, unless the broker closes each connection
-		n.Failures, n.retryAt = 0, max(now, n.acks0Closes.since+c.Config.Reconnect.Min)
+		n.Failures = 0
+		n.retryAt = max(now, n.acks0Closes.since+c.Config.Reconnect.Min)
 		n.leader.SetStalled(0)
 	} else if again := n.acks0Closes.onDisconnect(now); again > 0 {
 		n.retryAt = max(n.retryAt, now+c.Config.RetryBackoff.After(again, c.random.Float64()))
 	}
+
 	c.sendCompressedRequests(n) // takes back the requests that were about to be sent
 	if n.IsExtraConn() {
 		c.distributePartitions(n.first)

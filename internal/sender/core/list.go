@@ -97,7 +97,8 @@ func (l *batchList) firstUnsearched() *Batch {
 
 // insertBetween inserts b between two neighbours.
 func (l *batchList) insertBetween(prev, b, next *Batch) {
-	b.prev, b.next = prev, next
+	b.prev = prev
+	b.next = next
 	l.linkNeighbors(prev, b)
 	l.linkNeighbors(b, next)
 	l.updateOldestWaiting(b)
@@ -115,7 +116,8 @@ func (l *batchList) remove(b *Batch) {
 		b.next.olderAckedAt = max(b.next.olderAckedAt, b.olderAckedAt)
 	}
 	l.linkNeighbors(b.prev, b.next)
-	b.prev, b.next = nil, nil
+	b.prev = nil
+	b.next = nil
 }
 
 // linkNeighbors makes two batches neighbours. nil stands for the end of the list.

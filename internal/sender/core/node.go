@@ -75,7 +75,8 @@ func (n *Node) updateFullPartitionCount(p *Partition, grown bool) {
 	if grown == p.full {
 		return
 	}
-	if p.full = grown; grown {
+	p.full = grown
+	if grown {
 		n.fullPartitions++
 	} else {
 		n.fullPartitions--
@@ -90,7 +91,7 @@ func (n *Node) dequeue(p *Partition) {
 
 // Idle reports whether the node has no requests in flight, none being encoded, and no partition that is ready.
 func (n *Node) Idle() bool {
-	return n.inFlightRequests == 0 && len(n.encodingRequests) == 0 && n.ready.waiting == 0
+	return n.requestsUnderWay() == 0 && n.ready.waiting == 0
 }
 
 // isDown reports whether the node has no connection after one was lost or an attempt to connect failed.

@@ -78,6 +78,7 @@ func (p *Partition) nextBatch(limit int) *Batch {
 	if p.unresolved.probe != nil {
 		return p.unresolved.probe
 	}
+
 	ahead := 0 // batches on requests, before the first waiting one
 	for _, b := range p.batches {
 		if b.isWaiting() {
@@ -173,7 +174,8 @@ func (p *Partition) precedesSequenceGap() bool {
 // skipLingerUpTo records that a caller waits for the batches up to id.
 func (p *Partition) skipLingerUpTo(id uint64, why recordbatch.SendReason) {
 	if id > p.urgent {
-		p.urgent, p.urgentReason = id, why
+		p.urgent = id
+		p.urgentReason = why
 	}
 }
 

@@ -72,6 +72,9 @@ func (c *duplicateDetector) observe(millis int64, sent, now time.Duration) bool 
 	if !c.set || millis+1 < c.millis+(sent-c.at).Milliseconds() {
 		c.suspects = 1 + brokerBatchCache
 	}
-	c.set, c.millis, c.at, c.suspects = true, millis, now, max(c.suspects-1, 0)
+	c.set = true
+	c.millis = millis
+	c.at = now
+	c.suspects = max(c.suspects-1, 0)
 	return millis >= 0 && c.suspects > 0
 }

@@ -44,7 +44,8 @@ func (p *queueSlot) isDueAt(due time.Duration) bool { return p.queue != nil && p
 func (p *queueSlot) dequeue() {
 	if p.queue != nil {
 		p.queue.waiting--
-		p.queue, p.number = nil, p.number+1
+		p.queue = nil
+		p.number++
 	}
 }
 
@@ -67,7 +68,8 @@ func (q *queue) prune() bool {
 func (q *queue) addReady(p *Partition, overdue time.Duration) {
 	q.prune()
 	q.waiting++
-	p.slot.queue, p.slot.due = q, 0
+	p.slot.queue = q
+	p.slot.due = 0
 	q.entries = append(q.entries, queueEntry{p, p.slot.number, overdue})
 }
 
@@ -78,7 +80,8 @@ func (q *queue) add(p *Partition, due time.Duration) {
 		slices.SortStableFunc(q.entries, func(a, b queueEntry) int { return cmp.Compare(a.due, b.due) }) // sorted is a heap
 	}
 	q.waiting++
-	p.slot.queue, p.slot.due = q, due
+	p.slot.queue = q
+	p.slot.due = due
 	q.entries = append(q.entries, queueEntry{})
 	i := len(q.entries) - 1
 	for up := (i - 1) / 2; i > 0 && due < q.entries[up].due; up = (i - 1) / 2 {
@@ -102,7 +105,8 @@ func (q *queue) first() *Partition {
 // pop removes the first entry.
 func (q *queue) pop() {
 	last := len(q.entries) - 1
-	moved, i := q.entries[last], 0
+	moved := q.entries[last]
+	i := 0
 	q.entries[last] = queueEntry{}
 	q.entries = q.entries[:last]
 	for down := 1; down < last; down = 2*i + 1 {
@@ -115,6 +119,7 @@ func (q *queue) pop() {
 		q.entries[i] = q.entries[down]
 		i = down
 	}
+
 	if last > 0 {
 		q.entries[i] = moved
 	}

@@ -24,16 +24,21 @@ func (c *Core) nextSend(p *Partition) (why recordbatch.SendReason, due time.Dura
 	if p.gone && p.hasWaiting() {
 		c.stoppedPartitions = append(c.stoppedPartitions, p)
 	}
-	if len(p.batches) == 0 || p.halted || p.gone || p.checkpointing || p.nextConn != nil || !c.ensureSequences(p) {
+	stopped := p.halted || p.gone
+	paused := p.checkpointing || p.nextConn != nil
+	if len(p.batches) == 0 || stopped || paused || !c.ensureSequences(p) {
 		return recordbatch.ReasonNone, 0, false
 	}
+
 	if !p.gap && p.seq != nil && p.seq.NearOverflow() {
 		p.markSequenceGap(p.seq.PeekSequence())
 	}
 	c.closeSequenceGap(p)
 	if p.unresolved.Stage != idempotence.Settled && !c.advanceRecovery(p) {
-		return recordbatch.ReasonRetry, p.backoffUntil, p.unresolved.NeedsQuery() && p.InFlight == 0 && p.backoffUntil > c.now && p.leader != nil
+		asksAfterBackoff := p.unresolved.NeedsQuery() && p.InFlight == 0 && p.backoffUntil > c.now && p.leader != nil
+		return recordbatch.ReasonRetry, p.backoffUntil, asksAfterBackoff
 	}
+
 	b := p.nextBatch(c.inFlightMax(p))
 	if b == nil || (p.gap && p.InFlight > 0) { // otherwise the batch would not follow what the broker has
 		return recordbatch.ReasonNone, 0, false
@@ -41,6 +46,7 @@ func (c *Core) nextSend(p *Partition) (why recordbatch.SendReason, due time.Dura
 	if c.usedSlowStartShare(p) {
 		return recordbatch.ReasonNone, 0, false
 	}
+
 	if p.awaitsID {
 		c.requestProducerID()
 		return recordbatch.ReasonNone, 0, false
@@ -55,10 +61,18 @@ func (c *Core) nextSend(p *Partition) (why recordbatch.SendReason, due time.Dura
 
 // inFlightMax returns how many batches of the partition may be in flight now.
 func (c *Core) inFlightMax(p *Partition) int {
-	if p.Topic.Config.Idempotent && (p.unresolved.Stage != idempotence.Settled || !c.transaction.verified && p.seq.MustSendAlone(c.now)) {
+	if p.Topic.Config.Idempotent && c.mustSendAlone(p) {
 		return 1
 	}
 	return cmp.Or(c.Config.PartitionInFlightMax, c.Config.InFlightMax)
+}
+
+// mustSendAlone reports whether an idempotent partition is in doubt, or its leader may accept any sequence.
+func (c *Core) mustSendAlone(p *Partition) bool {
+	if p.unresolved.Stage != idempotence.Settled {
+		return true
+	}
+	return !c.transaction.verified && p.seq.MustSendAlone(c.now)
 }
 
 // sendReasonAndTime returns why and when the partition's next batch leaves.
@@ -116,6 +130,7 @@ func (c *Core) addLingeringBatches(r *Request) {
 	if first := r.Batches[0].Partition; first.reason == recordbatch.ReasonLinger {
 		lingered = first.Topic.Config.Linger
 	}
+
 	soon := func(p *Partition) bool {
 		within := p.Topic.Config.Linger / 4
 		if r.Bytes < r.maxBytes/2 {
@@ -124,6 +139,7 @@ func (c *Core) addLingeringBatches(r *Request) {
 		needsRoom := c.memoryPressure && c.hasWindowGrown(n)
 		return p.reason == recordbatch.ReasonLinger && (p.slot.due <= c.now+within || needsRoom)
 	}
+
 	for p := n.lingering.first(); p != nil && !r.full && soon(p); p = n.lingering.first() {
 		if !c.addToRequest(r, p, recordbatch.ReasonPiggyback) {
 			c.requeuePartition(p) // its batch may be closed now, so it does not linger any more

@@ -16,8 +16,11 @@ func (t *Topic) Idle() bool {
 func (c *Core) RemoveTopic(t *Topic, deleted bool) {
 	for _, p := range t.partitions {
 		last := len(c.partitions) - 1
-		c.partitions[p.Part.ID-1], c.partitions[last].Part.ID = c.partitions[last], p.Part.ID
-		c.partitions[last], p.Part.ID = nil, -1
+		moved := c.partitions[last] // takes the place of p
+		c.partitions[p.Part.ID-1] = moved
+		moved.Part.ID = p.Part.ID
+		c.partitions[last] = nil
+		p.Part.ID = -1
 		c.partitions = c.partitions[:last]
 		if p.leader != nil {
 			p.leader.dequeue(p)
@@ -41,13 +44,15 @@ func (c *Core) RemoveTopic(t *Topic, deleted bool) {
 
 // trim releases memory that is left from busier times, and queue entries of dropped partitions.
 func (c *Core) trim() {
-	c.spareRequests, c.spareBatches = nil, nil
+	c.spareRequests = nil
+	c.spareBatches = nil
 	if len(c.partitions) < cap(c.partitions)/2 {
 		c.partitions = slices.Clone(c.partitions)
 	}
 	for _, n := range c.Nodes {
 		if n.Idle() && n.lingering.first() == nil {
-			n.ready, n.lingering = queue{}, queue{}
+			n.ready = queue{}
+			n.lingering = queue{}
 		}
 	}
 }

@@ -131,7 +131,9 @@ func (r *Request) sentBytes() (n int) {
 func (r *Request) BuildWire(timeoutMillis int32) {
 	slices.SortFunc(r.Batches, func(a, b RequestBatch) int { return int(a.ordinal - b.ordinal) })
 	s := &r.scratch
-	s.topics, s.partitions, s.pieces = s.topics[:0], slices.Grow(s.partitions[:0], len(r.Batches)), s.pieces[:0]
+	s.topics = s.topics[:0]
+	s.partitions = slices.Grow(s.partitions[:0], len(r.Batches))
+	s.pieces = s.pieces[:0]
 	r.TopicIDs = true
 	for i, sent := range r.Batches {
 		t := sent.Partition.Topic
@@ -148,6 +150,7 @@ func (r *Request) BuildWire(timeoutMillis int32) {
 		last := &s.topics[len(s.topics)-1]
 		last.Partitions = last.Partitions[:len(last.Partitions)+1]
 	}
+
 	r.Tag = r
 	r.Wire.Topics = s.topics
 	r.Wire.Acks = r.acks

@@ -22,7 +22,8 @@ var errPartitionMissing = errors.New("the broker's response omits the partition"
 // HandleResponse handles the end of a request: its response if err is nil, otherwise the reason why there will be none. written is false if
 // the broker cannot have received any of it.
 func (c *Core) HandleResponse(now time.Duration, r *Request, throttle time.Duration, written bool, err error) {
-	c.now, c.open.searched = now, nil
+	c.now = now
+	c.open.searched = nil
 	n := r.Node
 	n.inFlightRequests--
 	n.inFlightBytes -= r.Bytes
@@ -32,6 +33,7 @@ func (c *Core) HandleResponse(now time.Duration, r *Request, throttle time.Durat
 		n.acks0Closes.suspected = r.acks == 0
 		c.memoryPressure = false
 	}
+
 	if throttle > 0 {
 		n.first.throttledUntil = max(n.first.throttledUntil, now+min(throttle, throttleMax))
 		n.first.connections.quotaUntil = n.first.throttledUntil + throttleCooldown
@@ -52,17 +54,20 @@ func (c *Core) HandleResponse(now time.Duration, r *Request, throttle time.Durat
 			c.handlePartitionResponse(r, sent, a)
 		}
 	}
+
 	for _, sent := range r.Batches {
 		c.requeuePartition(sent.Partition)
 		if sent.Partition.leader != n {
 			c.maybeSendToLeader(sent.Partition)
 		}
 	}
+
 	c.recycleRequest(r)
 	c.failStoppedPartitions()
 	if throttle > 0 && c.markSurplusConns(n.first, 1) {
 		c.distributePartitions(n.first)
 	}
+
 	c.maybeSend(n)
 	c.closeSurplusConn(n)
 	c.completeFlushes()
@@ -75,6 +80,7 @@ func (c *Core) handlePartitionResponse(r *Request, sent RequestBatch, a *Partiti
 		c.handleAck(sent, a)
 		return
 	}
+
 	err := c.Config.BrokerError(sent.Partition.Topic.Name, a.Code, a.Message)
 	if c.transactional() && isFatalToTransaction(a.Code) {
 		if a.Code == kerr.InvalidProducerEpoch.Code || a.Code == kerr.ProducerFenced.Code {
@@ -83,6 +89,7 @@ func (c *Core) handlePartitionResponse(r *Request, sent RequestBatch, a *Partiti
 		c.failBatch(sent, err)
 		return
 	}
+
 	switch class {
 	case ClassLeaderChanged:
 		if a.Leader >= 0 && a.Epoch > sent.Partition.epoch && sent.topicID == sent.Partition.id { // not about a deleted topic
@@ -128,6 +135,7 @@ func (c *Core) handleAck(sent RequestBatch, a *PartitionResponse) {
 		c.handleAckImplyingOlder(p, b, o)
 		return
 	}
+
 	// A leader that forgot the producer accepts any sequence, so this acknowledgement must not move the checkpoint past older batches.
 	if c.Config.CheckpointEpochs && slices.ContainsFunc(p.batches[:p.indexOf(b)], func(older *Batch) bool { return older.State != Ended }) {
 		c.effects.Interrupt(p, idempotence.ErrEarlyAck)
@@ -136,6 +144,7 @@ func (c *Core) handleAck(sent RequestBatch, a *PartitionResponse) {
 		p.unresolved.probe = nil
 		p.unresolved.MarkResolved()
 	}
+
 	if b.unresolvedInherited && b.hasSequence {
 		p.resolveLaterSplitParts(b)
 	}
@@ -193,6 +202,7 @@ func (c *Core) retryBatch(sent RequestBatch, err error) (waits bool) {
 	if c.Config.ShareRetries && c.Config.Retries > 0 && p.batches[0] == b {
 		defer c.countAttemptForQueued(slices.Clone(p.batches[1:]), err) // outcomes are reported in order
 	}
+
 	if c.retriesExhausted(b) {
 		c.failBatch(sent, err)
 		return false
@@ -201,6 +211,7 @@ func (c *Core) retryBatch(sent RequestBatch, err error) (waits bool) {
 		c.failBatch(sent, fmt.Errorf("%w: %w", c.partitionStopError(p), err))
 		return false
 	}
+
 	c.effects.BatchRetried(p, b, err)
 	c.detachFromRequest(sent)
 	c.open.markWaiting(b)
@@ -260,6 +271,7 @@ func (c *Core) recordAck(p *Partition, b *Batch, offset int64) {
 	if offset >= 0 {
 		offset += int64(count) - 1
 	}
+
 	known := p.seq.LastAckedOffset
 	if !p.seq.RecordAck(count, idempotence.LastSequence(b.Sequence(), count), offset, c.now) {
 		c.reportLoss(p, idempotence.LostRange{From: offset - int64(count) + 1, To: known}, p.acks)
@@ -277,10 +289,14 @@ func (c *Core) handleOutOfOrder(sent RequestBatch, err error) {
 		c.failBatch(sent, err) // it has no sequence that could be out of order
 		return
 	}
-	if b == p.unresolved.probe || p.batches[0] == b && (!p.gap || b.unresolved || c.Config.CheckpointEpochs && p.precedesSequenceGap()) {
+
+	explainedByGap := p.gap && !b.unresolved && !c.mustKeepSequences(p)
+	shouldHaveFollowed := p.batches[0] == b && !explainedByGap
+	if b == p.unresolved.probe || shouldHaveFollowed {
 		c.handleUnexpectedSequence(sent, err)
 		return
 	}
+
 	// Either an older batch is not in the log yet, and this one must wait for it; or the older one failed permanently, and closeSequenceGap
 	// will give this batch a new sequence. In both cases a backoff of its own would gain nothing.
 	pause := p.backoffUntil
@@ -288,12 +304,23 @@ func (c *Core) handleOutOfOrder(sent RequestBatch, err error) {
 	p.backoffUntil = pause
 }
 
+// mustKeepSequences reports whether the oldest batch comes before the gap, and a request of an earlier process may still bring it
+// to the log under its sequences.
+func (c *Core) mustKeepSequences(p *Partition) bool {
+	return c.Config.CheckpointEpochs && p.precedesSequenceGap()
+}
+
 // closeSequenceGap gives the partition's batches new sequences, in the next epoch, once that is safe: no batch is in flight, and no
 // waiting batch may be in the log under its old sequence.
 func (c *Core) closeSequenceGap(p *Partition) {
-	if !p.gap || p.InFlight > 0 || p.hasUnresolved() || p.unresolved.proven != nil || c.Config.CheckpointEpochs && p.precedesSequenceGap() {
+	if !p.gap || p.InFlight > 0 {
 		return
 	}
+	mayBeInLog := p.hasUnresolved() || p.unresolved.proven != nil
+	if mayBeInLog || c.mustKeepSequences(p) {
+		return
+	}
+
 	if c.transactional() {
 		c.failTransaction(errGap)
 		return
@@ -302,8 +329,10 @@ func (c *Core) closeSequenceGap(p *Partition) {
 	p.unresolved.probe = nil
 	p.unresolved.MarkResolved()
 	for _, b := range p.batches {
-		b.hasSequence, b.unresolved = false, false
+		b.hasSequence = false
+		b.unresolved = false
 	}
+
 	switch leaves := p.seq.NeedsOwnProducerID() && p.seq.ID.ID != c.id.ID; {
 	case leaves && c.haveID:
 		p.seq.SetProducerID(c.id)

@@ -7,7 +7,7 @@ import (
 )
 
 // A producer starts with two limits: few bytes in flight until responses have shown what the link carries, and one batch of each
-// partition until that batch is acknowledged. With a distant broker, lifting each limit costs a round trip. the slow start, which
+// partition until that batch is acknowledged. With a distant broker, lifting each limit costs a round trip. The slow start, which
 // is the time until a node's first few responses, lifts both in the same round trip:
 //
 //   - The few bytes are shared among the partitions, so that each gets its first acknowledgement.
@@ -36,7 +36,9 @@ func (o *slowStart) countResponse(r *Request) {
 
 // inSlowStart reports whether the node is in its slow start, is known to be far away, and takes only small requests.
 func (c *Core) inSlowStart(n *Node) bool {
-	return n.slowStart.responses < slowStartResponses && max(n.RTT, n.window.lastLatency) >= HighRTT && c.isThrottledByInFlightLimit(n) && !n.inFlightLimit.saturated()
+	isNew := n.slowStart.responses < slowStartResponses
+	isDistant := max(n.RTT, n.window.lastLatency) >= HighRTT
+	return isNew && isDistant && c.isThrottledByInFlightLimit(n) && !n.inFlightLimit.saturated()
 }
 
 // sharesSlowStart reports whether the partition shares a slow start with others.
@@ -59,13 +61,22 @@ func (c *Core) closeFirstBatch(p *Partition) {
 // No batch is cut twice, nor the last one that a caller waits for, whose
 // rest would take another round trip.
 func (c *Core) splitForSlowStart(r *Request, p *Partition, b *Batch) bool {
-	if !r.slowStart || p.reason != recordbatch.ReasonFull || b.Parent() != nil || len(p.batches) == 1 && (c.closing || b.id <= p.urgent) {
+	if !r.slowStart || p.reason != recordbatch.ReasonFull || b.Parent() != nil {
 		return false
 	}
-	n, shares := r.Node, min(len(p.Topic.partitions), slowStartShares)
-	if fresh := c.inFlightMax(p) < c.Config.InFlightMax; shares == 1 || !fresh && n.slowStart.shares == 0 && b.Bytes() <= r.maxBytes {
+	awaited := c.closing || b.id <= p.urgent
+	if awaited && len(p.batches) == 1 {
 		return false
 	}
+
+	n := r.Node
+	shares := min(len(p.Topic.partitions), slowStartShares)
+	acknowledged := c.inFlightMax(p) >= c.Config.InFlightMax
+	crowdsOutNobody := n.slowStart.shares == 0 && b.Bytes() <= r.maxBytes
+	if shares == 1 || (acknowledged && crowdsOutNobody) {
+		return false
+	}
+
 	if alone := len(r.Batches) == 0 && n.ready.waiting <= 1 && n.inFlightRequests == 0; alone {
 		return c.splitHead(p, b, inFlightBytesMin) // inFlightLimit.raiseToBandwidth needs that many bytes
 	}
@@ -90,7 +101,8 @@ func (c *Core) slowStartWaitDeadline(n *Node) time.Duration {
 // slowStartUntil returns until when the next request waits for the other responses of the slow start, or 0.
 func (n *Node) slowStartUntil() time.Duration {
 	w := &n.window
-	departed, together := w.lastResponseAt-w.lastLatency, w.lastLatency/4
+	departed := w.lastResponseAt - w.lastLatency
+	together := w.lastLatency / 4
 	if !n.slowStart.awaited || n.inFlightRequests == 0 || n.lastDrainAt > departed+together {
 		return 0
 	}

@@ -19,7 +19,8 @@ func (c *Core) handleRejection(sent RequestBatch, a *PartitionResponse, err erro
 	p, b := sent.Partition, sent.Batch
 	if b.unresolved && b.hasSequence && !p.cannotAsk() && !c.isPartitionStopped(p) && splitMayHelp(b, a.Code) {
 		refusal := *a
-		b.rejection, b.lastErr = &refusal, err
+		b.rejection = &refusal
+		b.lastErr = err
 		c.markUnresolved(sent)
 		c.detachFromRequest(sent)
 		c.open.markWaiting(b)
@@ -32,7 +33,8 @@ func (c *Core) handleRejection(sent RequestBatch, a *PartitionResponse, err erro
 // resolveRejection handles an earlier rejection of the oldest batch, now that the leader has answered: the log does not have the
 // batch. If this client may not ask the leader, or a former leader may have it, the batch stays in doubt.
 func (c *Core) resolveRejection(p *Partition, e *idempotence.LeaderState) {
-	if len(p.batches) == 0 || !p.batches[0].wasRejected() || !e.Scanned && !e.Denied {
+	isFinal := e.Scanned || e.Denied
+	if len(p.batches) == 0 || !p.batches[0].wasRejected() || !isFinal {
 		return
 	}
 	b := p.batches[0]
@@ -43,7 +45,8 @@ func (c *Core) resolveRejection(p *Partition, e *idempotence.LeaderState) {
 // splitMayHelp reports whether the broker may accept the records, or some of them, in another batch.
 func splitMayHelp(b *Batch, code int16) bool {
 	class := Classify(code)
-	return class == ClassTooLarge || class == ClassInvalidRecords || b.Compressed() && isCodecError(code)
+	codecRejected := b.Compressed() && isCodecError(code)
+	return class == ClassTooLarge || class == ClassInvalidRecords || codecRejected
 }
 
 // splitAndRequeue handles a rejected batch that is on no request. It queues the records that may be accepted in new batches and fails the
@@ -60,6 +63,7 @@ func (c *Core) splitAndRequeue(p *Partition, b *Batch, a *PartitionResponse, err
 			parts, err = c.disableCompression(p, b, err)
 		}
 	}
+
 	if len(parts) == 0 {
 		c.failQueuedBatch(p, b, err, "in flight")
 		return
@@ -91,10 +95,12 @@ func (t *Topic) splitTargetBytes(refused int) int {
 // carries in time. It reports whether it did. It does not split a batch that must keep its sequence, and does not apply the
 // topic's limit to a batch that is still to be compressed.
 func (c *Core) splitToFit(r *Request, p *Partition, b *Batch) bool {
-	limit, target := p.Part.Topic.BatchLimit(), 0
+	limit := p.Part.Topic.BatchLimit()
+	target := 0
 	if p.Topic.Config.Codec == recordbatch.Uncompressed && b.Bytes() > limit {
 		target = min(limit, p.Topic.splitTargetBytes(limit+1))
 	}
+
 	first := target
 	// If the request has other batches, this one waits for the next request.
 	if room := r.Node.maxRequestBytes(); len(r.Batches) == 0 && b.Bytes() > 2*room && (c.isThrottledByInFlightLimit(r.Node) || r.Node.commitMax > 0) {
@@ -105,6 +111,7 @@ func (c *Core) splitToFit(r *Request, p *Partition, b *Batch) bool {
 			target = first
 		}
 	}
+
 	if target == 0 || !b.canSplit() {
 		return false
 	}
@@ -181,6 +188,7 @@ func (c *Core) replaceWithParts(p *Partition, whole *Batch, parts []recordbatch.
 	if whole == p.unresolved.probe {
 		p.markNeedsLeaderQuery()
 	}
+
 	keeps := whole.hasSequence && (whole.unresolved || c.Config.CheckpointEpochs || c.transactional())
 	if whole.hasSequence && !keeps {
 		p.markPermanentGap(whole)
@@ -195,7 +203,8 @@ func (c *Core) replaceWithParts(p *Partition, whole *Batch, parts []recordbatch.
 		}
 		if i == 0 && whole.State == Fresh { // so that one departure is counted
 			b.State = Fresh
-		} else if b.queued = whole.State == Fresh || whole.queued; b.queued {
+		} else if whole.State == Fresh || whole.queued {
+			b.queued = true
 			p.Part.MarkDequeued(-1)
 		}
 		b.Transactional = whole.Transactional
@@ -205,6 +214,7 @@ func (c *Core) replaceWithParts(p *Partition, whole *Batch, parts []recordbatch.
 		}
 		fresh[i] = b
 	}
+
 	whole.markDequeued()
 	c.open.replace(whole, fresh)
 	p.batches = slices.Replace(p.batches, at, at+1, fresh...)

@@ -44,7 +44,8 @@ func (c *Core) BeginTransaction(now time.Duration, id idempotence.ProducerID, ve
 		c.abortBatch(c.open.oldest, ErrTransactionAborted)
 	}
 	c.transaction = transaction{number: c.transaction.number + 1, verified: verified}
-	c.id, c.haveID = id, true
+	c.id = id
+	c.haveID = true
 }
 
 // FailTransaction fails the transaction's waiting batches. Batches in flight are still answered. The error ErrTransactionAborted
@@ -68,7 +69,8 @@ func (c *Core) failTransaction(err error) {
 	if c.transaction.number == 0 || c.transaction.failed != nil {
 		return
 	}
-	if c.transaction.failed = err; !errors.Is(err, ErrTransactionAborted) {
+	c.transaction.failed = err
+	if !errors.Is(err, ErrTransactionAborted) {
 		c.transaction.failed = fmt.Errorf("%w: %w", ErrTransactionAborted, err)
 	}
 	for b := c.open.oldest; b != nil; b = b.next {
@@ -107,7 +109,8 @@ func (c *Core) ensureInTransaction(p *Partition) bool {
 
 // useTransactionEpoch gives the partition the transaction's producer id and epoch.
 func (c *Core) useTransactionEpoch(p *Partition) {
-	p.joined, p.gap = c.transaction.number, false
+	p.joined = c.transaction.number
+	p.gap = false
 	p.seq = c.sequences.GetOrCreate(p.Topic.ID, p.Topic.Name, p.Part.Number, c.id)
 	if p.seq.ID != c.id {
 		p.seq.SetProducerID(c.id)
@@ -128,6 +131,7 @@ func (c *Core) OnAddedToTransaction(now time.Duration, partitions []*Partition, 
 	if current {
 		c.transaction.addErr = nil
 	}
+
 	if current && err != nil {
 		c.failTransaction(err)
 	}
@@ -138,6 +142,7 @@ func (c *Core) OnAddedToTransaction(now time.Duration, partitions []*Partition, 
 		}
 		c.requeuePartition(p)
 	}
+
 	c.failStoppedPartitions()
 	c.completeFlushes()
 	c.maybeSendAll()
@@ -150,9 +155,11 @@ func (c *Core) handleRecreatedTopic(p *Partition) {
 	}
 	c.ackImpliedBatches(p, nil)
 	p.unresolved = unresolvedSequences{InDoubtResolver: idempotence.InDoubtResolver{Round: p.unresolved.Round + 1}}
-	p.joined, p.seq = 0, nil
+	p.joined = 0
+	p.seq = nil
 	for _, b := range p.batches {
-		b.hasSequence, b.unresolved = false, false
+		b.hasSequence = false
+		b.unresolved = false
 	}
 }
 

@@ -53,12 +53,14 @@ func (c *Core) handleUnexpectedSequence(sent RequestBatch, err error) {
 	p := sent.Partition
 	sent.Batch.outOfOrder = true
 	c.ackImpliedBatches(p, nil)
-	guess, cannotAsk := p.unresolved.probe != nil, p.cannotAsk()
+	guess := p.unresolved.probe != nil
+	cannotAsk := p.cannotAsk()
 	p.markNeedsLeaderQuery()
 	p.unresolved.MarkOutOfOrder()
 	if !c.retryBatch(sent, err) || !cannotAsk {
 		return
 	}
+
 	open, _ := p.unresolvedSequenceRanges()
 	n := len(open.Spans)
 	if guess {
@@ -81,14 +83,18 @@ func (c *Core) advanceRecovery(p *Partition) bool {
 	case p.backoffUntil > c.now:
 		return false
 	}
+
 	open, since := p.unresolvedSequenceRanges()
 	if len(open.Spans) == 0 {
 		d.MarkResolved()
 		return true
 	}
+
 	d.MarkQueried()
 	// A batch that was rejected is not recognized when it comes again. Only the log can prove that it is there.
-	locate := d.proven != nil || d.SawSequenceGap() || d.SawOutOfOrder() && p.seq.LastAckedOffset < 0 || slices.ContainsFunc(p.batches, (*Batch).wasRejected)
+	rejected := slices.ContainsFunc(p.batches, (*Batch).wasRejected)
+	outOfOrderBeforeAnyAck := d.SawOutOfOrder() && p.seq.LastAckedOffset < 0
+	locate := rejected || d.proven != nil || d.SawSequenceGap() || outOfOrderBeforeAnyAck
 	c.effects.QueryLeader(p.leader, p, d.Round, p.stateQuery(since, locate))
 	return false
 }
@@ -104,7 +110,8 @@ func (p *Partition) unresolvedSequenceRanges() (open idempotence.UnresolvedBatch
 			sinceMillis = b.BaseTimestamp()
 		}
 	}
-	open.Next, open.InDoubt = p.seq.PeekSequence(), p.hasUnresolved()
+	open.Next = p.seq.PeekSequence()
+	open.InDoubt = p.hasUnresolved()
 	return open, sinceMillis
 }
 
@@ -115,11 +122,15 @@ func (p *Partition) stateQuery(sinceMillis int64, locate bool) idempotence.State
 		Acked: p.seq.LastAcked, AckedOffset: p.seq.LastAckedOffset, AckedBy: p.seq.LastAckedBy, Floor: p.seq.Floor, SinceMillis: sinceMillis, Locate: locate,
 		Aged: len(p.batches) > 0 && p.batches[0].MayExpireProducerID,
 	}
+
 	overtaken := p.hasAckAfterOldest()
 	if p.unresolved.proven != nil {
-		q.Acked, q.AckedOffset, q.AckedBy = -1, p.unresolved.after, p.unresolved.afterProducerID
+		q.Acked = -1
+		q.AckedOffset = p.unresolved.after
+		q.AckedBy = p.unresolved.afterProducerID
 		overtaken = p.unresolved.overtaken
 	}
+
 	if overtaken {
 		q.AckedOffset = -1 // search by timestamp instead
 	}
@@ -142,6 +153,7 @@ func (c *Core) HandleLeaderState(now time.Duration, p *Partition, round uint64, 
 	if !p.unresolved.ExpectsRound(round) {
 		return // the response is from a former leader, or about batches that have an outcome now
 	}
+
 	if e.Loss != nil {
 		c.reportLoss(p, *e.Loss, p.acks)
 		p.seq.MarkTruncated(e.Loss.From)
@@ -154,6 +166,7 @@ func (c *Core) HandleLeaderState(now time.Duration, p *Partition, round uint64, 
 			c.onQueryFailed(p.leader, e.Err)
 		}
 	}
+
 	p.Topic.describeDenied = p.Topic.describeDenied || e.Denied
 	if p.unresolved.KeepsFailing(e.Err) && c.mayResendUnasked(p) {
 		if p.leader.state == connUp {
@@ -162,17 +175,20 @@ func (c *Core) HandleLeaderState(now time.Duration, p *Partition, round uint64, 
 			c.ensureConnected(p.leader) // a broker that is down is asked again when it is back
 		}
 	}
+
 	open, since := p.unresolvedSequenceRanges()
 	if c.Config.CheckpointEpochs && e.Err == nil && p.writtenByOtherProcess(&e, open.Spans) {
 		c.effects.Interrupt(p, idempotence.ErrLateRequests)
 		return // the partition waits permanently, because the producer ends
 	}
+
 	q := p.stateQuery(since, true)
 	if step := p.unresolved.NextStep(now, &q, &e, open); step.Action == idempotence.QueryOffsets {
 		c.effects.QueryLeader(p.leader, p, p.unresolved.Round, q)
 	} else {
 		c.applyRecoveryStep(p, step, &e)
 	}
+
 	c.failStoppedPartitions()
 	c.requeuePartition(p)
 	c.maybeSendToLeader(p)
@@ -207,6 +223,7 @@ func (c *Core) applyRecoveryStep(p *Partition, step idempotence.Step, e *idempot
 	if e != nil && !e.KnowsProducer && e.Err == nil {
 		p.seq.OnLeaderChange() // then nothing else may be in flight beside the next batch
 	}
+
 	if step.Follows {
 		p.findSequenceGap(step.At)
 	}
@@ -253,7 +270,10 @@ func (c *Core) handleAckImplyingOlder(p *Partition, b *Batch, o recordbatch.Outc
 	c.open.markWaiting(b)
 	p.unresolved.probe = nil
 	p.unresolved.MarkProvenInLog()
-	p.unresolved.proven, p.unresolved.outcome, p.unresolved.after, p.unresolved.afterProducerID = b, o, p.seq.LastAckedOffset, p.seq.LastAckedBy
+	p.unresolved.proven = b
+	p.unresolved.outcome = o
+	p.unresolved.after = p.seq.LastAckedOffset
+	p.unresolved.afterProducerID = p.seq.LastAckedBy
 	p.unresolved.overtaken = p.hasAckAfterOldest()
 	c.recordAck(p, b, o.Offset)
 	p.backoffUntil = 0
@@ -265,10 +285,12 @@ func (c *Core) handleAckImplyingOlder(p *Partition, b *Batch, o recordbatch.Outc
 // ackImpliedBatches acknowledges the proven batch, if there is one, and the batches before it. Their offsets are those in found. If found
 // is nil, the offsets are -1, and the batches count as acknowledged if there is room for them before the proven one.
 func (c *Core) ackImpliedBatches(p *Partition, found *idempotence.LeaderState) {
-	proven, outcome := p.unresolved.proven, p.unresolved.outcome
+	proven := p.unresolved.proven
+	outcome := p.unresolved.outcome
 	if proven == nil {
 		return
 	}
+
 	room := outcome.Offset - p.unresolved.after - 1
 	for _, b := range p.batches[:p.indexOf(proven)] {
 		room -= int64(b.Count())
@@ -276,9 +298,11 @@ func (c *Core) ackImpliedBatches(p *Partition, found *idempotence.LeaderState) {
 	p.unresolved.proven = nil
 	p.unresolved.MarkResolved()
 	for p.batches[0] != proven {
-		b, offset := p.batches[0], int64(-1)
+		b := p.batches[0]
+		offset := int64(-1)
 		if found != nil && found.Scanned {
-			if offset = found.OffsetOf(b.Epoch(), b.Sequence()); offset < 0 {
+			offset = found.OffsetOf(b.Epoch(), b.Sequence())
+			if offset < 0 {
 				c.failBatchMissingFromLog(p, b)
 				continue
 			}

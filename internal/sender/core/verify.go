@@ -28,9 +28,11 @@ func (c *Core) verifyAcked(p *Partition) {
 			p.verification.query.Acked = -1
 		}
 	}
+
 	if v := p.verification; v != nil && !v.inFlight && p.leader != nil {
 		q := v.query
-		q.LeaderEpoch, v.inFlight = p.epoch, true
+		q.LeaderEpoch = p.epoch
+		v.inFlight = true
 		v.attempts++
 		c.effects.VerifyAcked(p.leader, p, q, v.attempts > 1)
 	}
@@ -59,7 +61,9 @@ func (c *Core) HandleVerification(p *Partition, e idempotence.LeaderState) {
 		c.verifyAcked(p)
 		return
 	}
-	if p.verification = nil; e.Loss != nil && sameTopic {
+
+	p.verification = nil
+	if e.Loss != nil && sameTopic {
 		c.reportLoss(p, *e.Loss, v.acks)
 	}
 	if v.query.LeaderEpoch != p.epoch {

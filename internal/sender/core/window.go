@@ -80,7 +80,8 @@ func (f *inFlightLimit) update(inFlight int, took, rtt, timeout time.Duration) {
 		f.baseLatency = min(max(took-time.Duration(each*float64(inFlight)), 0), took)
 	}
 	f.baseLatency = min(f.baseLatency, took)
-	f.lastBytes, f.lastLatency = inFlight, took
+	f.lastBytes = inFlight
+	f.lastLatency = took
 	span := min(max(inFlightTarget, 2*f.baseLatency), max(timeout/4, inFlightTarget))
 	carried := int(min(float64(inFlight)*float64(span)/float64(took), math.MaxInt32))
 	if took <= span { // more bytes might have arrived in this time, had they been in flight
@@ -130,7 +131,7 @@ func (c *Core) isThrottledByInFlightLimit(n *Node) bool {
 // isInFlightFull reports whether the node must answer a request before it gets another one. A distant link that is not slow always gets a
 // second request, or it would be idle for a round trip after each large batch.
 func (c *Core) isInFlightFull(n *Node) bool {
-	if n.commitMax > 0 && n.inFlightLimit.maxBytes >= 4*initialInFlightBytes && n.inFlightRequests+len(n.encodingRequests) < 2 {
+	if n.commitMax > 0 && n.inFlightLimit.maxBytes >= 4*initialInFlightBytes && n.requestsUnderWay() < 2 {
 		return false
 	}
 	return n.inFlightBytes+c.nextRequestBytes(n) > 2*n.maxRequestBytes()
@@ -138,7 +139,8 @@ func (c *Core) isInFlightFull(n *Node) bool {
 
 // adjustWindow adjusts the node's window after a request.
 func (c *Core) adjustWindow(r *Request, err error) {
-	w, bytes := &r.Node.window, r.sentBytes()
+	w := &r.Node.window
+	bytes := r.sentBytes()
 	if err != nil {
 		if bytes > w.maxAccepted && bytes > c.requestBytesMin() {
 			w.lostOversized = true
@@ -146,20 +148,25 @@ func (c *Core) adjustWindow(r *Request, err error) {
 		}
 		return
 	}
+
 	r.Node.slowStart.countResponse(r)
 	if r.acks == 0 {
 		return // there was no response
 	}
 	c.maybeAddConnections(r, bytes)
 	r.Node.pace.onResponse(c.now, r)
-	w.lastLatency, w.lastResponseAt = c.now-r.drainedAt, c.now
+	w.lastLatency = c.now - r.drainedAt
+	w.lastResponseAt = c.now
 	timeout := time.Duration(c.Config.ProduceTimeoutMillis) * time.Millisecond
 	took := cmp.Or(r.Latency(), c.now-r.sentAt) // the connection's clock leaves out the send loop's own work
 	leapt := r.Node.inFlightLimit.raiseToBandwidth(r.inFlightBytes, took-r.Node.RTT, r.Bandwidth)
 	r.Node.inFlightLimit.update(r.inFlightBytes, took, r.Node.RTT, timeout)
-	if w.maxAccepted = max(w.maxAccepted, bytes); w.maxAccepted >= w.lostBytes {
-		w.lostBytes, w.lostConns = 0, 0 // the size was not the reason
+	w.maxAccepted = max(w.maxAccepted, bytes)
+	if w.maxAccepted >= w.lostBytes {
+		w.lostBytes = 0 // the size was not the reason
+		w.lostConns = 0
 	}
+
 	limit := cmp.Or(w.limit, c.Config.RequestBytesMax)
 	switch share := r.Node.inFlightLimit.maxBytes / c.Config.InFlightMax; {
 	case leapt && w.lastLatency <= timeout/8 && share > c.requestBytes(r.Node) && r.backloggedPartitions() >= c.Config.InFlightMax:
@@ -187,9 +194,11 @@ func (r *Request) backloggedPartitions() int {
 func (c *Core) resetWindow(w *requestSizeWindow) {
 	least := c.requestBytesMin()
 	if w.lostOversized {
-		if w.lostConns++; w.lostConns > 1 {
+		w.lostConns++
+		if w.lostConns > 1 {
 			w.limit = max(w.maxAccepted, least)
 		}
 	}
-	w.bytes, w.lostOversized = 0, false
+	w.bytes = 0
+	w.lostOversized = false
 }
