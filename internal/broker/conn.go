@@ -22,7 +22,8 @@ type Conn struct {
 	transport net.Conn           // the dialed connection; Close closes it, because closing TLS may block for 5 s
 	socket    net.Conn           // transport, or TLS on top of it
 	progress  func() tcpProgress // returns the system's state of the connection; nil if it is not available
-	gather    bool               // join each request into one buffer, because the socket does not support writev
+	tlsWriter *tlsWriter         // nil without TLS
+	gather    bool               // the socket does not support writev, so the pieces of a request must be joined
 	rtt       time.Duration      // round trip time when the connection was dialed; 0 if it is not known
 	versions  map[int16]versionRange
 	format    *kmsg.RequestFormatter

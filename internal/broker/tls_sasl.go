@@ -22,11 +22,13 @@ func (c *Conn) startTLS() error {
 		config = config.Clone()
 		config.ServerName = host
 	}
-	secured := tls.Client(c.transport, config)
+	below := &corkedConn{Conn: c.transport}
+	secured := tls.Client(below, config)
 	if err := secured.Handshake(); err != nil {
 		return err
 	}
 	c.socket, c.gather = secured, true
+	c.tlsWriter = &tlsWriter{secured: secured, below: below}
 	if chain := secured.ConnectionState().PeerCertificates; len(chain) > 0 && CertificateExpiresSoon(chain[0], time.Now()) {
 		c.logger.Warn("the broker's certificate expires soon: renew it", "ends", chain[0].NotAfter, "subject", chain[0].Subject.String())
 	}

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -69,6 +70,43 @@ func TestProduceOverTLS(t *testing.T) {
 	c.Close(nil)
 	if err := r.cause(); !errors.Is(err, ErrClosed) {
 		t.Errorf("ended with %v", err)
+	}
+}
+
+// countingConn counts the writes to a connection.
+type countingConn struct {
+	net.Conn
+	writes *atomic.Int64
+}
+
+func (c countingConn) Write(p []byte) (int, error) {
+	c.writes.Add(1)
+	return c.Conn.Write(p)
+}
+
+func TestALargeRequestOverTLSTakesFewWrites(t *testing.T) {
+	p := newPKI(t)
+	var writes atomic.Int64
+	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := new(net.Dialer).DialContext(ctx, network, address)
+		return countingConn{conn, &writes}, err
+	}
+	c, err := Connect(t.Context(), &Config{TLS: always(p.clientConfig()), Dial: dial}, secured(t, p.serverConfig()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := newRecorder()
+	c.Start(r)
+	defer r.cause()
+	defer c.Close(nil)
+
+	writes.Store(0)
+	mustProduce(t, c, request(-1, 1<<20))
+	if o := <-r.told; o.err != nil {
+		t.Fatal(o.err)
+	}
+	if n := writes.Load(); n > 5 {
+		t.Errorf("%d writes for 1 MiB, want at most 5", n)
 	}
 }
 

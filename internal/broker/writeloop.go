@@ -138,6 +138,10 @@ func (c *Conn) write(next *call) (sent int64, err error) {
 
 // writeBuffers writes out, and leaves in it what the socket did not accept. A single piece needs no writev.
 func (c *Conn) writeBuffers() (int64, error) {
+	isSmall := len(c.out) == 1 && len(c.out[0]) <= smallBytes
+	if c.tlsWriter != nil && !isSmall {
+		return c.tlsWriter.writePieces(&c.out)
+	}
 	if len(c.out) != 1 {
 		return c.out.WriteTo(c.socket)
 	}
@@ -158,7 +162,8 @@ func (c *Conn) encodeCall(next *call) (err error) {
 	c.handler.BeforeWrite(next.produce)
 	request := &next.produce.Wire
 	request.Version, request.CorrelationID, request.ClientID = next.version, next.id, c.cfg.ClientID
-	c.out, err = c.encoder.Encode(request, c.gather || request.fitsInBytes(smallBytes))
+	mustJoin := c.gather && c.tlsWriter == nil
+	c.out, err = c.encoder.Encode(request, mustJoin || request.fitsInBytes(smallBytes))
 	return err
 }
 
