@@ -159,6 +159,9 @@ func withUTF8Check[T any](tree *avroType, encode encoder[T]) encoder[T] {
 		if err != nil {
 			return nil, err
 		}
+		if layout.skipPlain(out, len(dst)) >= 0 {
+			return out, nil
+		}
 		if _, err := layout.checkValue(out, len(dst), nil); err != nil {
 			return nil, withPackagePrefix(err)
 		}
