@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/accumulator"
@@ -18,8 +19,8 @@ import (
 )
 
 // Send sends a record and waits for its acknowledgement. Java's send(), which does not wait, corresponds to Enqueue.
-// The record does not linger: it is sent at once, or with the next response if its partition has requests in flight, and
-// up to 4 ms later if its broker is busy (Config.MaxInFlight). Send waits for the topic's metadata and for room in the
+// The record does not linger: it is sent at once, or with the next response if its partition has requests in flight or
+// it would only queue at the broker (Config.MaxInFlight). Send waits for the topic's metadata and for room in the
 // buffer, for at most max.block.ms. If ctx ends before the record is accepted, the error is a *RecordError and the record
 // is not sent. If ctx ends later, the error is a *PendingError and delivery continues. Any other error is a *RecordError.
 func (p *Producer) Send(ctx context.Context, r Record) (Ack, error) {
@@ -212,14 +213,40 @@ func (p *Producer) retryEnqueue(ctx context.Context, r *Record, opts *accumulato
 	return p.enqueue(ctx, r, nil, opts)
 }
 
-// inlineHeaderBytes is the size up to which encoded headers need no allocation.
-const inlineHeaderBytes = 256
+const (
+	// inlineHeaderBytes is the size up to which headers are encoded on the stack.
+	inlineHeaderBytes = 256
+	// pooledHeaderBytesMax is the size of the largest buffer that headerBuffers keeps.
+	pooledHeaderBytesMax = 64 << 10
+)
+
+// headerBuffers has the buffers for headers above inlineHeaderBytes.
+var headerBuffers = sync.Pool{New: func() any { return new([]byte) }}
 
 // enqueueWithHeaders encodes the headers of a record and appends it. It is a separate function because the array for
 // the headers is cleared on each call.
 func (p *Producer) enqueueWithHeaders(ctx context.Context, route *pipeline.Route, r *Record, opts *accumulator.AppendOptions) (Delivery, error) {
-	var space [inlineHeaderBytes]byte
-	return p.enqueueToPartition(ctx, route, r, appendHeaders(space[:0], r.Headers), opts)
+	if fitsInline(r.Headers) {
+		var space [inlineHeaderBytes]byte
+		return p.enqueueToPartition(ctx, route, r, appendHeaders(space[:0], r.Headers), opts)
+	}
+
+	buffer := headerBuffers.Get().(*[]byte)
+	*buffer = appendHeaders((*buffer)[:0], r.Headers)
+	if cap(*buffer) <= pooledHeaderBytesMax {
+		defer headerBuffers.Put(buffer)
+	}
+	return p.enqueueToPartition(ctx, route, r, *buffer, opts)
+}
+
+// fitsInline reports whether the encoded headers are sure to fit into inlineHeaderBytes.
+func fitsInline(headers []Header) bool {
+	const lengthsBytes = 4 // of a key and a value that fit
+	size := 0
+	for i := range headers {
+		size += len(headers[i].Key) + len(headers[i].Value) + lengthsBytes
+	}
+	return size <= inlineHeaderBytes
 }
 
 // enqueueToPartition appends a record to the partition that was chosen for it.
