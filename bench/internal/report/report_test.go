@@ -45,6 +45,9 @@ func sample(part Part) Report {
 			{Client: "franz-go", Workload: "Z10", Failure: "no records"}, {Client: "sarama", Workload: "Z10", Failure: "no records"},
 			steady(client.PacerName, 50_000, 0), steady("omnibus", 80_000, 3*time.Millisecond), steady("omnibus", 60_000, 3*time.Millisecond),
 			steady("franz-go", 90_000, 4*time.Millisecond), steady(client.FloorName, 55_000, 0),
+			{Client: "omnibus", Workload: "L1", Latency: &drive.Latency{P50: 20 * time.Millisecond, P99: 90 * time.Millisecond}},
+			{Client: "franz-go", Workload: "L1", Latency: &drive.Latency{P50: 50 * time.Millisecond, P99: 60 * time.Millisecond}},
+			{Client: "omnibus", Workload: "L2", RecordsPerSecond: 3000}, {Client: "franz-go", Workload: "L2", RecordsPerSecond: 1200},
 			late("omnibus", 900, 200_000), late("franz-go", 1000, 160_000), late("sarama", 500, 4000),
 			kafka("omnibus", 0, 30*time.Millisecond), kafka("franz-go", 0, 20*time.Millisecond),
 			kafka("omnibus", 1, 10*time.Millisecond), kafka("franz-go", 1, 20*time.Millisecond),
@@ -61,6 +64,9 @@ func TestPageSaysWhatIsWonLostAndMissing(t *testing.T) {
 		}
 	}
 	for _, want := range []string{
+		"| L1 | Kafka: 1,500 records/s | median, ms | 20.0 | 50.0 | **0.40** |  |",
+		"| L1 | Kafka: 1,500 records/s | p99, ms | 90.0 | 60.0 | **1.50** | worse |",
+		"| L2 | Kafka: 64 callers that wait | records/s | 3,000 | 1,200 | **0.40** |  |",
 		"| M2 | 1,000 records/s, 100 B | 50.0 | 20.0 | franz-go | 40.0 | **0.50** |  | 5.0 | 3.00 | 4.00 | 150 | 150 |",
 		"| A | 100 B | 100 | franz-go | 250 | **0.40** |  | 1.25 | 50 | 2.00 |",
 		"| H | 10 KiB | 1,234 | franz-go | 1,000 | **1.23** | worse | 1.00 | - | - |",
