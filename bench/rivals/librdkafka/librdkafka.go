@@ -18,7 +18,7 @@ import (
 func contender() drive.Contender {
 	_, version := kafka.LibraryVersion()
 	return drive.InProcess(client.Factory{
-		Name: clientName, Version: version + " by way of confluent-kafka-go", Open: openLibrdkafka, Differences: []client.SettingDifference{
+		Name: clientName, Version: version + " by way of confluent-kafka-go", Open: openLibrdkafka, Declines: declines, Differences: []client.SettingDifference{
 			{Setting: "requests in flight", Why: "5, of which idempotence lets it use 1 for each partition while more than 5 records are in flight"},
 			{Setting: "batches in a request", Why: "1"},
 			{Setting: "memory for records", Why: "counts values only, without keys and what a record takes besides"},
@@ -26,6 +26,13 @@ func contender() drive.Contender {
 		},
 		Defaults: "acks=all, no idempotence, no compression, linger 5 ms",
 	})
+}
+
+func declines(w workload.Workload) string {
+	if w.Strain != nil && w.Defaults && !w.Strain.AtOnce {
+		return "it sends a request for each batch, and so falls far behind a broker that takes them in turn"
+	}
+	return ""
 }
 
 // fullPause is the pause before the next attempt if the queue is full.
