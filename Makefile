@@ -10,7 +10,7 @@
 # make bench   what this producer and others cost, into docs/benchmarks.md and docs/bench.svg: about an hour on a machine
 #              that does nothing else; with Java 17 and Maven also Kafka's own producer and a real cluster, with a C
 #              compiler also librdkafka, on Linux also links with latency, loss, low bandwidth and outages;
-#              PARTS=steady,cpu,network,kafka measures and rewrites only the named sections; ROUNDS shortens the first two
+#              PARTS=strain,steady,cpu,network,kafka measures and rewrites only the named sections; ROUNDS shortens steady and cpu
 # make bench-quick   the same in 3 minutes, less precise and without the cluster, the links and Java
 # make sim     the sender's core against the model of the brokers: SEEDS schedules, from the seed FROM on, or as many as
 #              SECONDS allow; one of them, with its trace: go run ./internal/sim/simulate -seed 17. Then the whole

@@ -34,6 +34,7 @@ type jqMapping struct {
 	headers        []omnibus.Header // of the current record
 	paths          *pathSet         // of all expressions; nil if one is not just paths
 	found          [][]byte         // JSON found at these paths in the current record
+	fields         *fieldParser     // nil if whole lines are parsed
 }
 
 type headerExpression struct {
@@ -81,6 +82,9 @@ func newJQMapping(o *Options, checks bool) (*jqMapping, error) {
 		return nil, err
 	}
 	m.enablePathSearch()
+	if m.paths == nil {
+		m.fields = newFieldParser(m)
+	}
 	return m, nil
 }
 

@@ -22,7 +22,7 @@ func (m *jqMapping) readLine(text []byte) (line jsonLine, err error) {
 			return jsonLine{found: found}, nil
 		}
 	}
-	line.parsed, err = parseJSON(text)
+	line.parsed, err = m.fields.parse(text)
 	return line, err
 }
 
