@@ -107,6 +107,9 @@ type Leader struct {
 // SetStalled records since when the broker has taken no data, on the accumulator's clock. 0 means that it takes data.
 func (l *Leader) SetStalled(since time.Duration) { l.stalled.Store(int64(since)) }
 
+// MarkStalled records that the broker takes no data now. If it was stalled already, the earlier time stays.
+func (l *Leader) MarkStalled(now time.Duration) { l.stalled.CompareAndSwap(0, int64(now)) }
+
 // SetSaturated records whether the broker has as many requests in flight as it may have. No batch can leave for a saturated broker
 // until one of its requests ends, and the send loop runs then anyway. So events of its partitions do not wake the loop.
 func (l *Leader) SetSaturated(saturated bool) { l.saturated.Store(saturated) }

@@ -225,7 +225,11 @@ func (c *Core) maybeSend(n *Node) {
 		return
 	}
 	for n.ready.waiting > 0 && c.hasRoomForRequest(n) {
-		if c.nextRequestTime(n) > c.now || !c.drain(n) {
+		held := c.nextRequestTime(n) > c.now
+		if held && n.inFlightRequests > 0 {
+			n.leader.MarkStalled(c.now) // until there is a response, as when all slots are in use
+		}
+		if held || !c.drain(n) {
 			return
 		}
 	}

@@ -172,7 +172,7 @@ func (c *Core) sendCompressedRequests(n *Node) {
 		full := n.inFlightRequests >= c.Config.InFlightMax
 		n.leader.SetSaturated(full)
 		if full {
-			n.leader.SetStalled(c.now) // until there is a response
+			n.leader.MarkStalled(c.now) // until there is a response
 		}
 	}
 }

@@ -121,3 +121,22 @@ func TestTwoCallersKeepTheBrokerBusy(t *testing.T) {
 		t.Errorf("%d requests in the time for %d", got.requests, possible)
 	}
 }
+
+// The partitioner avoids a broker that is stalled for Config.AvailabilityTimeout. A slow one never has all its slots in use.
+func TestABrokerThatHoldsRequestsBackIsStalledUntilItResponds(t *testing.T) {
+	const turn = 400 * ms
+	l := newLoad(t, 12, timedBroker{way: nearby, turn: turn}).atRate(500)
+	l.run(30 * turn)
+	partition := l.topics[0].acc.Partitions()[0]
+
+	var longest time.Duration
+	for end := l.now + 3*turn; l.now < end; {
+		l.step(end)
+		if since := partition.StalledSince(); since != 0 {
+			longest = max(longest, l.now-since)
+		}
+	}
+	if longest < turn*3/4 || longest > turn*5/4 {
+		t.Errorf("stalled for at most %v, want about the %v of a response", longest, turn)
+	}
+}
