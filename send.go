@@ -19,8 +19,8 @@ import (
 )
 
 // Send sends a record and waits for its acknowledgement. Java's send(), which does not wait, corresponds to Enqueue.
-// The record does not linger: it is sent at once, or with the next response if its partition has requests in flight or
-// it would only queue at the broker (Config.MaxInFlight). Send waits for the topic's metadata and for room in the
+// The record does not linger: it is sent at once, or with the next response if its partition has requests in flight. It
+// also waits while its broker has enough requests (Config.MaxInFlight). Send waits for the topic's metadata and for room in the
 // buffer, for at most max.block.ms. If ctx ends before the record is accepted, the error is a *RecordError and the record
 // is not sent. If ctx ends later, the error is a *PendingError and delivery continues. Any other error is a *RecordError.
 func (p *Producer) Send(ctx context.Context, r Record) (Ack, error) {

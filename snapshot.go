@@ -48,7 +48,7 @@ type PartitionSnapshot struct {
 	// Age is the age of the oldest batch without an outcome. WaitingAge is the age of the oldest batch that waits to be
 	// sent, or 0 if there is none.
 	Age, WaitingAge time.Duration
-	// Wait is what the next batch waits for: "linger", "request" (the broker has the maximum number of requests in
+	// Wait is what the next batch waits for: "linger", "request" (the broker has enough requests in
 	// flight), "answer" (to the partition's own batches in flight), "retry", "leader", "connection", "throttle",
 	// "producer id", "recovery" (a response was lost, and the leader is being asked which records it has), "halted", or
 	// "" if no batch waits.

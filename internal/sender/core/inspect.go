@@ -23,7 +23,7 @@ const (
 	WaitLinger                       // for more records
 	WaitConnection                   // for the connection to the broker
 	WaitThrottle                     // for the end of the broker's throttle time
-	WaitRequest                      // because too many requests are in flight
+	WaitRequest                      // because enough requests are in flight
 	WaitResponse                     // for the responses of the partition's batches in flight
 	WaitReasons                      // number of reasons
 )
