@@ -3,6 +3,7 @@
 //
 //	rotations_test.go   the kinds of rotation
 //	judge_test.go       seeded and fixed runs of each kind
+//	writers_test.go     runs with real loggers and rsync
 //	run_test.go         one such run: a logger, and a command that is killed and paused
 //	verdict_test.go     what its topic, messages and exit codes must be
 //	kills_test.go       many logs at once, on real Kafka that fails

@@ -80,5 +80,10 @@ func (l *logger) numberOf(line string) int {
 	return l.numbers[line]
 }
 
-// close returns the first error of any method.
-func (l *logger) close() error { return errors.Join(l.firstErr, l.file.Close()) }
+// close returns the first error of any method. It may be called again.
+func (l *logger) close() error {
+	if err := l.file.Close(); !errors.Is(err, os.ErrClosed) {
+		return errors.Join(l.firstErr, err)
+	}
+	return l.firstErr
+}

@@ -29,6 +29,7 @@ const (
 	busy                          // the logger also writes during a rotation
 	spool                         // each write is a new file, and there is no order between files
 	lossy                         // lines may be out of the command's reach; it must then say so
+	piped                         // the logger passes its lines to a real writer
 )
 
 func (r rotation) has(t traits) bool { return r.is&t != 0 }
@@ -49,7 +50,7 @@ var rotations = []rotation{
 	{name: "olddir", prepare: olddir("old"), rotate: logrotate("create; compress; olddir old")},
 	{name: "prune", rotate: afterArrival(logrotate("create; compress; rotate 2"))},
 	{name: "race-create", rotate: logrotate("create; compress; delaycompress"), is: busy},
-	{name: "lumberjack", rotate: lumberjack},
+	{name: "lumberjack", rotate: likeLumberjack},
 	{name: "log4j2", rotate: log4j2},
 	{name: "logback", rotate: logback},
 	{name: "kubelet", prepare: linkToPod, rotate: kubelet, is: quick},
@@ -140,7 +141,7 @@ func pythonByTime(r *run) {
 	r.reopen()
 }
 
-func lumberjack(r *run) {
+func likeLumberjack(r *run) {
 	old := r.inLogs("app-" + r.nextSecond().Format("2006-01-02T15-04-05.000") + ".log")
 	r.compressInBackground(old, old+".gz")
 }

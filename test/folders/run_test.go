@@ -96,7 +96,7 @@ func (j *judge) newRun(t *testing.T, kind rotation, s setting, random *rand.Rand
 		"--resume=" + filepath.Join(r.dir, "state"), "--brokers", j.broker}, r.flags)...)
 	r.step("%s, with a banner of %d bytes", strings.Join(r.follower.command, " "), len(s.banner))
 	r.watchTopic()
-	if !r.has(spool) {
+	if !r.has(spool | piped) {
 		r.reopen()
 	}
 	return r
