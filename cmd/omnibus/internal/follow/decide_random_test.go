@@ -191,9 +191,7 @@ func (w *world) look(sends bool) {
 		}
 		made := f.file()
 		made.matched = made.matched || w.matchesAll && made.role == rotated
-		if made.ID.Born = n.born * 1e9; strings.HasSuffix(f.name, tempSuffix) {
-			made.form = tempSuffix
-		}
+		made.ID.Born = n.born * 1e9
 		files, seen = append(files, made), append(seen, f)
 	}
 	w.now = time.Unix(w.clock, 0)

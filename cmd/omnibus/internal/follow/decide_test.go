@@ -16,7 +16,8 @@ func (t memoryText) crc(from, to int64) (uint32, bool) {
 	return crc32.Checksum([]byte(t[from:to]), castagnoli), true
 }
 
-// fake is a file of the log app.log. Its inode is also its creation time, in seconds.
+// fake is a file of the log app.log. Its inode is also its creation time, in seconds; 1901 is the inode 1, created anew at 19.
+// Its name may begin with moved/, dormant/, matched/, or link/ for the target of the log.
 type fake struct {
 	name  string
 	inode uint64
@@ -27,19 +28,26 @@ type fake struct {
 func (f fake) file() *file {
 	name, isMoved := strings.CutPrefix(f.name, "moved/")
 	name, isDormant := strings.CutPrefix(name, "dormant/")
+	name, isMatched := strings.CutPrefix(name, "matched/")
+	name, isTarget := strings.CutPrefix(name, "link/")
 	text := []byte(strings.TrimSuffix(f.text, "…"))
-	made := &file{text: memoryText(f.text), path: name, stamp: stampOf(name, "app.log"), matched: name == "app.log"}
+	made := &file{text: memoryText(f.text), path: name, stamp: stampOf(name, "app.log"), matched: isMatched || isTarget || name == "app.log"}
 	made.version = version{
 		ID: fileID{f.inode, int64(f.inode) * 1e9}, Size: int64(len(text)), Modified: f.at * 1e9, Packed: archiveEnding(name) != "",
 		Len: int64(len(text)), Head: sum{}.add(text[:min(len(text), window)]), End: sum{}.add(text[max(0, len(text)-window):]),
+	}
+	if f.inode > 100 {
+		made.ID = fileID{f.inode % 100, int64(f.inode/100) * 1e9}
 	}
 	switch {
 	case isMoved:
 		made.role = moved
 	case isDormant:
 		made.role = dormant
-	case name == "app.log":
+	case name == "app.log" || isTarget:
 		made.role = live
+	case strings.HasSuffix(name, tempSuffix):
+		made.form = tempSuffix
 	case isInstance(made.stamp):
 		made.form = "-N"
 	}
@@ -54,19 +62,23 @@ func (f fake) file() *file {
 // step is a snapshot, and what is to be sent and said.
 type step struct {
 	files []fake
-	want  string // the unsent texts in order, and the kinds of the messages
-	lags  bool   // the texts are seen, but not sent
-	stops bool   // and the oldest of them begins with bad input
+	want  string        // the unsent texts in order, and the kinds of the messages
+	lags  bool          // the texts are seen, but not sent
+	stops bool          // and the oldest of them begins with bad input
+	later time.Duration // is added to the clock
+}
+
+// history is the steps of one log.
+type history struct {
+	situation
+	steps []step
 }
 
 func TestDecide(t *testing.T) {
 	banner := strings.Repeat("#", window+100) + "\n"
 	begun := step{files: []fake{{"app.log", 1, "a\n", 10}}, want: "a"}
 	stopped := step{files: []fake{{"app.log", 1, "a\nbad\n", 11}}, want: "bad", lags: true, stops: true}
-	for name, c := range map[string]struct {
-		situation
-		steps []step
-	}{
+	for name, c := range map[string]history{
 		"a log grows": {steps: []step{begun, {files: []fake{{"app.log", 1, "a\nb\n", 20}}, want: "b"}}},
 		"old files are skipped": {steps: []step{
 			{files: []fake{{"app.log.1", 1, "a\n", 5}, {"app.log", 6, "b\n", 10}}, want: "b [skipped]"},
@@ -242,31 +254,41 @@ func TestDecide(t *testing.T) {
 			{files: []fake{{"moved/app.log", 1, "a\n", 10}, {"app-1.log.gz", 11, "a\n", 10}, {"app-2.log.gz", 13, "bb\n", 12}, {"app.log", 14, "c\n", 15}}, want: "bb c"},
 		}},
 	} {
-		t.Run(name, func(t *testing.T) {
-			var rows []*row
-			var lastID int64
-			for i, step := range c.steps {
-				s := c.situation
-				s.log, s.now, s.first, s.since = "app.log", time.Unix(100, 0), i == 0, 1
-				var files []*file
-				for _, f := range step.files {
-					files = append(files, f.file())
-				}
-				before := fmt.Sprintf("%+v", derefAll(rows))
-				p := decide(rows, files, s)
-				if fmt.Sprintf("%+v", derefAll(rows)) != before {
-					t.Errorf("step %d has changed the rows that it got", i)
-				}
-				var got string
-				if rows, got = carryOut(p, !step.lags, &lastID); got != step.want {
-					t.Fatalf("step %d: got %q, want %q", i, got, step.want)
-				}
-				if step.stops {
-					rows[slices.IndexFunc(rows, (*row).isUnfinished)].Stopped = true
-				}
-			}
-		})
+		t.Run(name, func(t *testing.T) { c.play(t) })
 	}
+}
+
+// play decides about each step, and returns the last plan.
+func (h history) play(t *testing.T) (p plan) {
+	var rows []*row
+	var lastID int64
+	for i, step := range h.steps {
+		s := h.situation
+		s.log, s.now, s.first, s.since = "app.log", time.Unix(100, 0).Add(step.later), i == 0, 1
+		var files []*file
+		for _, f := range step.files {
+			files = append(files, f.file())
+			if target, isTarget := strings.CutPrefix(f.name, "link/"); isTarget {
+				s.origin = target
+			}
+		}
+
+		before := fmt.Sprintf("%+v", derefAll(rows))
+		p = decide(rows, files, s)
+		if fmt.Sprintf("%+v", derefAll(rows)) != before {
+			t.Errorf("step %d has changed the rows that it got", i)
+		}
+
+		var got string
+		rows, got = carryOut(p, !step.lags, &lastID)
+		if got != step.want {
+			t.Fatalf("step %d: got %q, want %q", i, got, step.want)
+		}
+		if step.stops {
+			rows[slices.IndexFunc(rows, (*row).isUnfinished)].Stopped = true
+		}
+	}
+	return p
 }
 
 func derefAll(rows []*row) (all []row) {

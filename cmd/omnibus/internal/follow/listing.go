@@ -277,16 +277,6 @@ func (l *listing) addLinkHomes(link, target string) {
 	}
 }
 
-// stampOf returns what name has in addition to a log's name, or "".
-func stampOf(name, log string) string {
-	for _, b := range bases(name) {
-		if b.name == log {
-			return b.stamp
-		}
-	}
-	return ""
-}
-
 // add adds a file to its log, if it has one.
 func (l *listing) add(dir, name string) {
 	log, e := l.owner(dir, name)

@@ -39,6 +39,16 @@ func bases(name string) (all []base) {
 	return all
 }
 
+// stampOf returns what name has in addition to a log's name, or "".
+func stampOf(name, log string) string {
+	for _, b := range bases(name) {
+		if b.name == log {
+			return b.stamp
+		}
+	}
+	return ""
+}
+
 // appendBases appends a base for each stamp with which stem ends.
 func appendBases(all []base, stem, ext string) []base {
 	end := len(strings.TrimSuffix(stem, "Z"))

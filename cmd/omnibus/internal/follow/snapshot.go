@@ -64,10 +64,6 @@ func (k *look) isBeingRotated(e entry, now time.Time) bool {
 	return e.form == tempSuffix && isRecent(e.status.changed) && !slices.ContainsFunc(k.streams, holds) && slices.ContainsFunc(k.streams, follows)
 }
 
-func (p *placement) hasLostItsName() bool {
-	return p.before != nil && p.before.Gone == 0 && (p.file == nil || p.file.role == moved)
-}
-
 func (f *follower) decide(k *look, now time.Time) {
 	s := situation{
 		log: k.log.name, now: now, since: f.since, first: k.log.first, fromEnd: f.FromEnd, watched: now.Sub(f.scanned) < watchedWithin,
