@@ -195,7 +195,7 @@ func (b *Bookmark) load(ctx context.Context) (err error) {
 	if b.follower, err = newFollower(ctx, c.Config, s.Table, !c.Follow); err != nil {
 		return err
 	}
-	b.continues, b.copied, b.save, s.Table = true, isCopiedState(c.State, s.Created), b.write, table{}
+	b.isBookmark, b.copied, b.save, s.Table = true, isCopiedState(c.State, s.Created), b.write, table{}
 	if err := b.start(ctx); err != nil {
 		return err
 	}

@@ -28,6 +28,13 @@ const (
 	dormant             // it is no longer selected, and is not read
 )
 
+// turn is the place of a file among the targets of a link.
+type turn struct {
+	link   string
+	target string // the file's path before any compression
+	number int    // rises from 1; it is 0 if the names show no order
+}
+
 // text gives the sums of a file's text. ok is false if the text is shorter, or cannot be read.
 type text interface {
 	crc(from, to int64) (crc uint32, ok bool)
@@ -42,6 +49,7 @@ type file struct {
 	matched bool   // the user's arguments name it
 	stamp   string // what a rotation has added to the log's name
 	form    string // not empty if the name may as well be another log's
+	turn    turn   // zero unless the log is a link that has moved, and has led to this file
 	broken  error  // why the text cannot be read: an incomplete archive, or no permission
 }
 
@@ -95,10 +103,11 @@ type situation struct {
 	since       int64 // see table.Since
 	first       bool  // it is the log's first look at the first start
 	fromEnd     bool
-	watched     bool // the last look was a moment ago
-	continues   bool // a file that replaces the log and has its sent text continues it, as with a bookmark
-	copied      bool // it is the first look after the table was copied or restored, perhaps with the files
-	list        bool // only files that are named are read
+	watched     bool  // the last look was a moment ago
+	named       bool  // an argument names the log, and does not only match it
+	copied      bool  // it is the first look after the table was copied or restored, perhaps with the files
+	list        bool  // only files that are named are read
+	postponed   *file // the oldest archive that is left to a later look, without its text; or nil
 }
 
 // isOld reports whether a new file is not to be sent: it was rotated before the first start, or --from-end skips it.
@@ -119,6 +128,7 @@ type placement struct {
 	copies  []*file
 	altered bool // the text that was seen is not all there
 	lost    bool // a loss of its text is reported
+	queued  bool // it is not to be begun, because a postponed archive precedes it
 }
 
 // length returns that of the stream's file, or 0 without one.
@@ -224,6 +234,7 @@ func (d *decision) update() {
 
 	d.streams = slices.DeleteFunc(d.streams, d.isForgotten)
 	slices.SortStableFunc(d.streams, d.compareStreams)
+	d.markQueued()
 	d.markNewest()
 }
 
@@ -235,10 +246,12 @@ func (d *decision) recordHolder(p *placement) {
 	}
 	if f.role == live {
 		p.Origin = d.origin
+	} else if p.Origin == "" {
+		p.Origin = f.turn.target
 	}
 
 	p.Growing = f.role == live && p.Seen.Len > 0 && f.Len > p.Seen.Len
-	p.Grew = p.Grew || p.Growing
+	p.Grew = p.Grew || p.wasAppendedTo()
 	p.Form = cmp.Or(p.newForm(), p.Form)
 
 	p.Path = f.path
@@ -246,6 +259,11 @@ func (d *decision) recordHolder(p *placement) {
 	p.Stamp = f.stamp
 	p.Role = f.role
 	p.Gone = 0
+}
+
+// wasAppendedTo reports whether the stream's file is longer than at the last look, also if it was empty then. A correction is no growth.
+func (p *placement) wasAppendedTo() bool {
+	return p.before != nil && !p.altered && p.length() > p.before.Seen.Len
 }
 
 func (d *decision) recordGone(p *placement) {
@@ -269,12 +287,24 @@ func (d *decision) isForgotten(p *placement) bool {
 	return !wasBegun || d.now.Sub(time.Unix(0, p.Gone)) > memory
 }
 
-// markNewest marks the last stream with text. One that has lost its file keeps the mark until a later one has text.
+// markQueued marks the streams that follow a postponed archive.
+func (d *decision) markQueued() {
+	if d.postponed == nil {
+		return
+	}
+	next := &placement{row: row{Written: d.postponed.Modified}, file: d.postponed}
+	for _, p := range d.streams {
+		p.queued = p.Progress.finishedBytes() == 0 && d.compareStreams(p, next) > 0
+	}
+}
+
+// markNewest marks the last stream with text up to which all files are known. One that has lost its file keeps the mark until a later one
+// has text.
 func (d *decision) markNewest() {
 	found := false
 	for _, p := range slices.Backward(d.streams) {
 		hasText := p.length() > 0 || (p.file == nil && p.Newest)
-		p.Newest = hasText && !found
-		found = found || hasText
+		p.Newest = hasText && !p.queued && !found
+		found = found || p.Newest
 	}
 }

@@ -85,8 +85,8 @@ func TestDecide_SendsEachLineOnceAndInOrder(t *testing.T) {
 	}
 }
 
-func (w *world) run(rotate func(*world), bookmark bool) {
-	w.situation = situation{log: "app.log", since: 1, first: true, continues: bookmark}
+func (w *world) run(rotate func(*world), named bool) {
+	w.situation = situation{log: "app.log", since: 1, first: true, named: named}
 	w.writer = w.create("app.log", w.banner)
 	w.look(true)
 	for range 5 {

@@ -17,7 +17,7 @@ func (t memoryText) crc(from, to int64) (uint32, bool) {
 }
 
 // fake is a file of the log app.log. Its inode is also its creation time, in seconds; 1901 is the inode 1, created anew at 19.
-// Its name may begin with moved/, dormant/, matched/, or link/ for the target of the log.
+// Its name may begin with moved/, dormant/, matched/, or link/ for the target of the log. out.2 is the second target.
 type fake struct {
 	name  string
 	inode uint64
@@ -36,6 +36,7 @@ func (f fake) file() *file {
 		ID: fileID{f.inode, int64(f.inode) * 1e9}, Size: int64(len(text)), Modified: f.at * 1e9, Packed: archiveEnding(name) != "",
 		Len: int64(len(text)), Head: sum{}.add(text[:min(len(text), window)]), End: sum{}.add(text[max(0, len(text)-window):]),
 	}
+	fmt.Sscanf(name, "out.%d", &made.turn.number)
 	if f.inode > 100 {
 		made.ID = fileID{f.inode % 100, int64(f.inode/100) * 1e9}
 	}
@@ -61,11 +62,13 @@ func (f fake) file() *file {
 
 // step is a snapshot, and what is to be sent and said.
 type step struct {
-	files []fake
-	want  string        // the unsent texts in order, and the kinds of the messages
-	lags  bool          // the texts are seen, but not sent
-	stops bool          // and the oldest of them begins with bad input
-	later time.Duration // is added to the clock
+	files     []fake
+	want      string        // the unsent texts in order, and the kinds of the messages
+	lags      bool          // the texts are seen, but not sent
+	stops     bool          // and the oldest of them begins with bad input
+	matches   bool          // only a pattern selects the log
+	postpones fake          // an archive that is left to a later look
+	later     time.Duration // is added to the clock
 }
 
 // history is the steps of one log.
@@ -178,7 +181,7 @@ func TestDecide(t *testing.T) {
 			{files: []fake{{"app.log.1", 1, banner + "a\n", 10}, {"app.log", 11, banner, 11}}, want: "#"},
 			{files: []fake{{"moved/app.log.1", 1, banner + "a\n", 10}, {"moved/app.log", 11, banner, 11}, {"app.log.1.gz", 13, banner, 11}, {"app.log", 12, banner + "b\n", 14}}, want: "# b"},
 		}},
-		"a banner with the time of another file's copy does not take that": {situation{continues: true}, []step{
+		"a banner with the time of another file's copy does not take that": {steps: []step{
 			{files: []fake{{"app.log", 1, banner + "a\n", 10}}, want: "# a"},
 			{files: []fake{{"moved/app.log", 1, banner + "a\n", 10}, {"app.log.1", 12, banner + "a\n", 12}, {"app.log", 11, banner, 12}}, want: "#"},
 			{files: []fake{{"moved/app.log", 1, banner + "a\n", 10}, {"app.log.2", 12, banner + "a\n", 12}, {"app.log.1", 14, banner, 14}}},
@@ -214,19 +217,19 @@ func TestDecide(t *testing.T) {
 			{files: []fake{{"moved/app.bak", 1, "a\nb\n", 11}, {"app.log", 12, "c\n", 13}}, want: "b c"},
 		}},
 		"an overwritten file":      {steps: []step{begun, {files: []fake{{"app.log", 1, "x\ny\n", 20}}, want: "x y [again]"}}},
-		"an export repeats itself": {steps: []step{begun, {files: []fake{{"app.log", 19, "a\n", 20}}, want: "a [gap]"}}},
-		"a bookmark's file is replaced by its copy": {situation{continues: true}, []step{begun,
-			{files: []fake{{"app.log", 19, "a\nb\n", 20}}, want: "b [same-text]"},
+		"an export repeats itself": {steps: []step{begun, {files: []fake{{"app.log", 19, "a\n", 20}}, want: "[same-text]"}}},
+		"a log is replaced by a longer copy": {steps: []step{begun,
+			{files: []fake{{"app.log", 19, "a\nb\n", 20}}, want: "b"},
 		}},
-		"a listed file is replaced, and kept under another name": {situation{continues: true, list: true}, []step{begun,
-			{files: []fake{{"dormant/app.log~", 1, "a\n", 10}, {"app.log", 19, "a\nb\n", 20}}, want: "b [same-text]"},
+		"a listed file is replaced, and kept under another name": {situation{list: true}, []step{begun,
+			{files: []fake{{"dormant/app.log~", 1, "a\n", 10}, {"app.log", 19, "a\nb\n", 20}}, want: "b"},
 		}},
-		"a correction leaves a backup": {situation{continues: true, list: true}, []step{begun, stopped,
-			{files: []fake{{"dormant/app.log~", 1, "a\nbad\n", 11}, {"app.log", 19, "a\nb\n", 20}}, want: "b [same-text]"},
+		"a correction leaves a backup": {situation{list: true}, []step{begun, stopped,
+			{files: []fake{{"dormant/app.log~", 1, "a\nbad\n", 11}, {"app.log", 19, "a\nb\n", 20}}, want: "b"},
 		}},
 		"a correction is written while the old file is open": {situation{watched: true}, []step{begun, stopped,
 			{files: []fake{{"moved/app.log", 1, "a\nbad\n", 11}, {"app.log", 19, "a", 19}}, want: "bad", lags: true},
-			{files: []fake{{"moved/app.log", 1, "a\nbad\n", 11}, {"app.log", 19, "a\nb\n", 20}}, want: "b [same-text]"},
+			{files: []fake{{"moved/app.log", 1, "a\nbad\n", 11}, {"app.log", 19, "a\nb\n", 20}}, want: "b"},
 		}},
 		"a rotated file is corrected": {steps: []step{begun, stopped,
 			{files: []fake{{"app.log.1", 1, "a\nbad\n", 11}, {"app.log", 12, "c\n", 13}}, want: "bad c", lags: true},
@@ -234,7 +237,7 @@ func TestDecide(t *testing.T) {
 		}},
 		"a file is corrected elsewhere": {steps: []step{begun, stopped,
 			{want: "[lost] [gap]"},
-			{files: []fake{{"app.log", 19, "a\nb\n", 20}}, want: "b [same-text]"},
+			{files: []fake{{"app.log", 19, "a\nb\n", 20}}, want: "b"},
 		}},
 		"another file replaces an open one with bad input": {situation{watched: true}, []step{begun, stopped,
 			{files: []fake{{"moved/app.log", 1, "a\nbad\n", 11}, {"app.log", 19, "x\n", 20}}, want: "x [lost] [gap]"},
@@ -265,6 +268,10 @@ func (h history) play(t *testing.T) (p plan) {
 	for i, step := range h.steps {
 		s := h.situation
 		s.log, s.now, s.first, s.since = "app.log", time.Unix(100, 0).Add(step.later), i == 0, 1
+		s.named = !step.matches
+		if step.postpones.name != "" {
+			s.postponed = step.postpones.file()
+		}
 		var files []*file
 		for _, f := range step.files {
 			files = append(files, f.file())
@@ -306,7 +313,7 @@ func carryOut(p plan, sends bool, lastID *int64) (rows []*row, result string) {
 			*lastID++
 			s.ID = *lastID
 		}
-		if rows = append(rows, &s.row); s.file == nil {
+		if rows = append(rows, &s.row); s.file == nil || s.queued {
 			continue
 		}
 		text := string(s.file.text.(memoryText))
@@ -354,6 +361,17 @@ func TestCompareNatural(t *testing.T) {
 	for i := range names[1:] {
 		if compareNatural(names[i], names[i+1]) >= 0 || compareNatural(names[i+1], names[i]) <= 0 {
 			t.Errorf("%s does not precede %s", names[i], names[i+1])
+		}
+	}
+}
+
+func TestIsDate(t *testing.T) {
+	for stamp, want := range map[string]bool{
+		"-202601": true, ".2026-01-31.2": true, "_2026_12": true, "-1767225600": true,
+		"": false, ".1": false, "-2026": false, "-2026-1-3": false, "-2026-31": false, "-176722560": false, "-31-01-2026": false,
+	} {
+		if got := isDate(stamp); got != want {
+			t.Errorf("isDate(%q) is %v", stamp, got)
 		}
 	}
 }

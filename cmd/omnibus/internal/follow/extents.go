@@ -181,7 +181,7 @@ func (b *Bookmark) plan(tasks []task) (changed bool) {
 		if t.stream.acked == nil {
 			t.stream.acked = new(t.stream.Progress)
 		}
-		t.stream.tried = attempt{t.stream.Seen, t.ending}
+		t.stream.tried = attempt{t.seen, t.ending}
 		if n := len(s.Extents); n > 0 && s.Extents[n-1].stream == t.stream && !s.Extents[n-1].Final && t.ending != final {
 			e := s.Extents[n-1]
 			e.To, e.read, e.appended = t.to, false, b.count > 1
@@ -314,7 +314,7 @@ func (b *Bookmark) assignPositions(e *extent) {
 func (b *Bookmark) open(e *extent) (err error) {
 	b.mu.Lock()
 	b.assignPositions(e)
-	t, offset := task{e.stream, e.To, paused}, e.First-e.Line
+	t, offset := task{stream: e.stream, to: e.To, ending: paused}, e.First-e.Line
 	if b.mu.Unlock(); e.Final {
 		t.ending = final
 	}

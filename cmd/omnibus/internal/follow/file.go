@@ -27,6 +27,12 @@ type status struct {
 	regular, dir            bool
 }
 
+// content returns the part of a status that a rename keeps.
+func (s status) content() status {
+	s.changed = 0
+	return s
+}
+
 // handle is an open file with several users. The follower's lock guards it.
 type handle struct {
 	*os.File
@@ -82,8 +88,8 @@ func (f *diskFile) mayUnpack() bool {
 
 func (r *diskReader) newFile(e entry, h *handle) *diskFile {
 	f := &diskFile{reader: r, status: e.status, handle: h.share(), sums: make(map[[2]int64]uint32)}
-	f.file = file{text: f, path: e.path, role: e.role, matched: e.matched, stamp: e.stamp, form: e.form}
-	f.version = version{ID: fileID{Inode: e.status.number}, Size: e.status.size, Modified: e.status.modified}
+	f.file = e.file()
+	f.text = f
 	return f
 }
 
@@ -289,8 +295,28 @@ func (f *diskFile) check() error {
 	return nil
 }
 
-// hasWriter reports whether a program is known to have the file open for writing.
-func (f *diskFile) hasWriter() bool { return f.handle != nil && hasWriter(f.handle.File) }
+// hasOtherSize reports whether the file has grown or shrunk since its snapshot.
+func (f *diskFile) hasOtherSize() bool {
+	if f.handle != nil {
+		return statOpen(f.handle.File).size != f.status.size
+	}
+	now, _ := statPath(f.path)
+	return now.inode == f.status.inode && now.size != f.status.size
+}
+
+// isStillTrue reports whether what was read of the file holds for one with a status. An archive may have been renamed since.
+func (f *diskFile) isStillTrue(now status) bool {
+	switch {
+	case f == nil || f.err != nil || f.isPreallocated():
+		return false
+	case f.broken == nil && f.Packed:
+		return f.status.content() == now.content()
+	case f.broken == nil:
+		return f.status == now
+	default: // only a damaged archive stays so
+		return f.status == now && f.Packed && f.broken != errArchiveGrowing
+	}
+}
 
 func nanos(t time.Time) int64 {
 	if t.IsZero() {

@@ -9,30 +9,51 @@ import (
 
 // findHolders gives each row its file, by the strongest evidence first.
 func (d *decision) findHolders() {
-	d.assign(d.isSameFile)
+	d.assignByInode()
 	d.assign(d.isExactHeir)
 	d.assign(d.isHeir)
 	d.assign(d.isPartialHeir)
 	d.takeFromRefilledLog()
 }
 
-// assign gives each row without a file the oldest free one that fits, unless that is only a copy of another one that does.
-func (d *decision) assign(fits func(*file, *row) bool) {
+// assignByInode is assign for isSameFile. It places nearly all rows, so it does not try each pair.
+func (d *decision) assignByInode() {
+	byInode := make(map[uint64][]*file, len(d.files))
+	for _, f := range d.files {
+		byInode[f.ID.Inode] = append(byInode[f.ID.Inode], f)
+	}
 	for _, p := range d.streams {
-		if p.file != nil {
+		d.choose(p, byInode[p.Seen.ID.Inode], d.isSameFile)
+	}
+}
+
+// assign lets each row without a file choose one.
+func (d *decision) assign(fits func(*file, *row) bool) {
+	var free []*file
+	for _, f := range d.files {
+		if d.holds[f] == nil {
+			free = append(free, f)
+		}
+	}
+	for _, p := range d.streams {
+		if p.file == nil {
+			d.choose(p, free, fits)
+		}
+	}
+}
+
+// choose gives a row the oldest free file that fits, unless that is only a copy of another one that does.
+func (d *decision) choose(p *placement, files []*file, fits func(*file, *row) bool) {
+	for _, f := range files {
+		if d.holds[f] != nil || !fits(f, &p.row) {
 			continue
 		}
-		for _, f := range d.files {
-			if d.holds[f] != nil || !fits(f, &p.row) {
-				continue
-			}
-			if p.file == nil || p.isOriginal(f, p.file) {
-				p.file = f
-			}
+		if p.file == nil || p.isOriginal(f, p.file) {
+			p.file = f
 		}
-		if p.file != nil {
-			d.holds[p.file] = p
-		}
+	}
+	if p.file != nil {
+		d.holds[p.file] = p
 	}
 }
 
@@ -47,10 +68,15 @@ func (r *row) isOriginal(f, older *file) bool {
 // isSameFile serves a log that grows or is renamed. A deleted file stays the row's while its archive exists, because a program may still
 // write to it.
 func (d *decision) isSameFile(f *file, r *row) bool {
-	if !f.isInode(r) || !f.has(r.Seen) {
+	if !f.isInode(r) || !f.has(r.Seen) || isRewritten(f, r) {
 		return false
 	}
 	return f.hasLogsName() || !d.isSuperseded(f, r)
+}
+
+// isRewritten serves an export that is written again at the same length. Its ends may be the same, so all of the sent text decides.
+func isRewritten(f *file, r *row) bool {
+	return f.Len == r.Seen.Len && f.Modified != r.Seen.Modified && !f.agreesWithSent(r)
 }
 
 // hasLogsName reports whether the file is the log or one of its rotated files.
@@ -115,7 +141,7 @@ func (d *decision) isPartialHeir(f *file, r *row) bool {
 	case d.awaitsArchive():
 		return false
 	default:
-		return isEditedAfterSent(f, r) || d.isEarlyCopy(f, r)
+		return isEditedAfterSent(f, r) || d.isEarlyCopy(f, r) || d.extendsSent(f, r)
 	}
 }
 
@@ -141,6 +167,14 @@ func (d *decision) isEarlyCopy(f *file, r *row) bool {
 	return (endsWithinHead || f.begins(r.Seen.Head)) && f.begins(r.Progress.Sent)
 }
 
+// extendsSent serves a longer file under the log's name that begins with all the sent text, whatever has become of the rest. An unreadable
+// file may have more of that.
+func (d *decision) extendsSent(f *file, r *row) bool {
+	sent := r.Progress.Sent
+	isLonger := sent.N > 0 && f.Len > sent.N
+	return f.role == live && r.Role == live && isLonger && len(d.broken) == 0 && f.begins(sent)
+}
+
 // mayFollow reports whether names and times let another file continue a stream. Equal text alone may be a banner, or a repeated export.
 func (d *decision) mayFollow(f *file, r *row) bool {
 	switch {
@@ -149,7 +183,7 @@ func (d *decision) mayFollow(f *file, r *row) bool {
 	case keepsTime(f, r):
 		return true
 	case f.role == live:
-		return d.mayContinueAsLog(r)
+		return d.mayContinueAsLog(f, r)
 	case r.Gone != 0: // a rotation makes its copy before it deletes the original
 		return false
 	default:
@@ -165,17 +199,16 @@ func keepsTime(f *file, r *row) bool {
 // hadLogsName reports whether the row's file was the log, or an archive with its name, such as orders.csv.gz.
 func (r *row) hadLogsName() bool { return r.Role == live || (r.Seen.Packed && r.Stamp == "") }
 
-// mayContinueAsLog serves a file that replaces the log: a correction, or an updated copy.
-func (d *decision) mayContinueAsLog(r *row) bool {
-	if !r.hadLogsName() {
-		return false
-	}
-	return r.Stopped || (d.continues && (r.Gone == 0 || d.list))
+// mayContinueAsLog serves a file that replaces the log: a correction, or an updated copy. After the log was missing, a file with no more
+// than its text is a repeated export, unless the user lists it.
+func (d *decision) mayContinueAsLog(f *file, r *row) bool {
+	mayBeRepeated := r.Gone != 0 && f.Len <= r.Seen.Len && !r.Stopped && !d.list
+	return r.hadLogsName() && !mayBeRepeated
 }
 
 // hasOtherDate serves dated names, which compression keeps: the file of one day never continues that of another.
 func hasOtherDate(f *file, r *row) bool {
-	return !strings.HasPrefix(f.stamp, r.Stamp) && dated.MatchString(r.Stamp)
+	return !strings.HasPrefix(f.stamp, r.Stamp) && isDate(r.Stamp)
 }
 
 // outgrowsBanner serves loggers that begin each file with the same banner. A longer file proves nothing about an old stream that has no

@@ -342,8 +342,9 @@ func (j *journalRun) finish(ctx context.Context, t task, err error) (blocks bool
 		j.again = true
 		return true, nil
 	}
-	if s.failed = err != nil; s.Seen.Len == t.to && !errors.As(err, new(*fs.PathError)) { // the disk's error may pass
-		s.tried = attempt{s.Seen, t.ending}
+	s.failed = err != nil
+	if !errors.As(err, new(*fs.PathError)) { // the disk's error may pass
+		s.tried = attempt{t.seen, t.ending}
 	}
 	if err != nil {
 		j.stop(s)

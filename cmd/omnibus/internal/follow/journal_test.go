@@ -44,6 +44,7 @@ type site struct {
 	notes    map[string][]byte
 	room     int // the number of stores until the journal fails; negative if it does not
 	messages []string
+	onStore  func() // or nil
 }
 
 var errKilled = errors.New("killed")
@@ -77,6 +78,9 @@ func (s *site) Store(_ context.Context, _ string, records []omnibus.Record, note
 		s.values = append(s.values, strings.TrimPrefix(filepath.ToSlash(strings.TrimPrefix(string(r.Key), s.dir))+"=", "=")+string(r.Value))
 	}
 	s.notes[note.Name], s.room = note.Value, s.room-1
+	if s.onStore != nil {
+		s.onStore()
+	}
 	return nil
 }
 
@@ -380,11 +384,11 @@ func TestRun(t *testing.T) {
 			s.expect("b")
 		}},
 		"the last line of a finished file": {"", "", func(s *site) {
-			s.write("a.dat", "a\nb")
+			s.write("a.dat", "a\n{}")
 			s.expect("a")
 			s.age("a.dat", 2*patience)
-			s.expect("b")
-			s.write("a.dat", "\r\nc")
+			s.expect("{}")
+			s.write("a.dat", "\r\n[]")
 			s.age("a.dat", 2*patience)
 			s.expect("[waiting]")
 		}},
@@ -395,18 +399,6 @@ func TestRun(t *testing.T) {
 			s.write("a.log", "fee\n")
 			s.expect("coffee", "[again]")
 		}},
-		"half a line has a writer": {"", "", func(s *site) {
-			if runtime.GOOS != "linux" {
-				s.t.Skip("only Linux tells")
-			}
-			s.config.Follow, s.config.ExitAtEnd = false, false
-			s.write("a.log", "tea\ncof")
-			writer, err := os.OpenFile(s.path("a.log"), os.O_WRONLY, 0)
-			s.must(err)
-			s.expect("tea", "[waiting]")
-			s.must(writer.Close())
-			s.expect("cof")
-		}},
 		"bad input is corrected in an editor": {"-K :", "", func(s *site) {
 			s.write("a.log", "1:a\nbad\n3:c\n")
 			s.write("b.log", "4:d\n")
@@ -415,7 +407,7 @@ func TestRun(t *testing.T) {
 			}
 			s.write(".edited", "1:a\n2:b\n3:c\n")
 			s.rename(".edited", "a.log")
-			s.expect("2=b", "3=c", "[same-text]")
+			s.expect("2=b", "3=c")
 		}},
 		"a JSON value is corrected": {"--format json", "", func(s *site) {
 			s.config.Follow, s.config.ExitAtEnd = false, false
@@ -423,10 +415,10 @@ func TestRun(t *testing.T) {
 			s.expect(`{"a":1}`, `{"a":2}`, "[unreadable]")
 			s.write(".edited", `[{"a": 1}, {"a": 2}, {"a": 3} 4]`)
 			s.rename(".edited", "a.json")
-			s.expect(`{"a":3}`, "[same-text]", "[unreadable]")
+			s.expect(`{"a":3}`, "[unreadable]")
 			s.write(".other", `[{"a": 1}, {"a": 2}, {"a": 5}]`)
 			s.rename(".other", "a.json")
-			s.expect(`{"a":1}`, `{"a":2}`, `{"a":5}`, "[lost]", "[gap]")
+			s.expect(`{"a":1}`, `{"a":2}`, `{"a":5}`, "[lost]")
 		}},
 		"a stopped file is deleted": {"-K :", "", func(s *site) {
 			s.write("a.log", "1:a\nbad\n")
@@ -471,10 +463,7 @@ func TestRun(t *testing.T) {
 			s.write("new/a.log", "a\nb\n")
 			s.must(os.CopyFS(s.path("state"), os.DirFS(s.config.State)))
 			s.config.Files, s.config.State = []string{s.path("new")}, s.path("state")
-			s.expect("b", "[same-text]")
-			s.write("new/.next", "a\nb\n")
-			s.rename("new/.next", "new/a.log")
-			s.expect("a", "b", "[gap]")
+			s.expect("b")
 		}},
 		"a log is compressed and gets another path": {"", "old/*.log", func(s *site) {
 			s.write("old/a.log", "a\n")
@@ -581,7 +570,7 @@ func (s *site) runOneRound() {
 	}
 }
 
-// A writer may finish and close a file between the snapshot and the question whether it is still open.
+// A writer may finish and close a file between the snapshot and the question whether that is finished.
 func TestEndingOf_IsNotFinalForAFileThatHasGrownSinceTheSnapshot(t *testing.T) {
 	s := newSite(t, "", "app.log")
 	s.write("app.log", "half a li")

@@ -27,7 +27,16 @@ type entry struct {
 	role        role
 	matched     bool
 	stamp, form string // see file
+	turn        turn
 	status      status
+}
+
+// file returns what is known without reading the file.
+func (e entry) file() file {
+	return file{
+		version: version{ID: fileID{Inode: e.status.number}, Size: e.status.size, Modified: e.status.modified},
+		path:    e.path, role: e.role, matched: e.matched, stamp: e.stamp, form: e.form, turn: e.turn,
+	}
 }
 
 // folder is a folder as it was listed.
@@ -51,6 +60,7 @@ type listing struct {
 	matched map[string]bool   // paths that the arguments select
 	home    map[string]string // the log of each path whose rotated forms count
 	above   map[string]string // the parent of each subfolder that may have rotated files
+	turns   map[string]turn   // by their targets
 
 	logs   map[string][]entry
 	failed map[string]error // folders and files that are needed, and cannot be read
@@ -102,6 +112,7 @@ func list(s *selector, known map[string]*log, earlier *listing, now time.Time) *
 	l := &listing{
 		selector: s, known: known, at: now, folders: make(map[string]*folder), links: make(map[string]inode), matched: make(map[string]bool),
 		home: make(map[string]string), above: make(map[string]string), logs: make(map[string][]entry), failed: make(map[string]error),
+		turns: make(map[string]turn),
 	}
 	if earlier != nil && now.Sub(earlier.at) <= relistInterval {
 		l.earlier, l.at = earlier.folders, earlier.at
@@ -188,7 +199,7 @@ func (l *listing) match(dir string, segments []string, now time.Time) {
 			l.match(filepath.Join(dir, e.Name()), segments, now)
 		case len(segments) == 1:
 			l.selectFile(filepath.Join(dir, e.Name()), e.Type())
-		case e.IsDir() || isLink:
+		case e.IsDir() || (isLink && l.leadsToFolder(filepath.Join(dir, e.Name()), now)):
 			l.match(filepath.Join(dir, e.Name()), segments[1:], now)
 		}
 	}
@@ -230,6 +241,10 @@ func (l *listing) findHomes(now time.Time) (targets map[string]string) {
 	if l.selector.onlyNamed {
 		return targets
 	}
+	for link, target := range targets {
+		l.addTurns(link, target, now)
+	}
+
 	olddir, dirs := l.selector.olddir, make(map[string]bool)
 	for _, path := range slices.Sorted(maps.Keys(l.home)) {
 		if dirs[filepath.Dir(path)] = true; olddir != "" && filepath.Dir(path) != olddir {
@@ -250,38 +265,15 @@ func (l *listing) findHomes(now time.Time) (targets map[string]string) {
 	return targets
 }
 
-// resolveLinks returns the targets of the matching links. A link to a file that matches itself is no log.
-func (l *listing) resolveLinks() map[string]string {
-	targets, direct := make(map[string]string), make(map[inode]bool)
-	for path := range l.matched {
-		if _, isLink := l.links[path]; !isLink && len(l.links) > 0 {
-			s, _ := statPath(path)
-			direct[s.inode] = true
-		}
-	}
-	for _, link := range slices.Sorted(maps.Keys(l.links)) {
-		target, err := filepath.EvalSymlinks(link)
-		if direct[l.links[link]] && l.matched[link] {
-			delete(l.home, link)
-		} else if err == nil && l.matched[link] {
-			targets[link] = target
-			l.addLinkHomes(link, target)
-		}
-	}
-	return targets
-}
-
-func (l *listing) addLinkHomes(link, target string) {
-	for _, path := range []string{target, filepath.Join(filepath.Dir(target), filepath.Base(link))} {
-		l.home[path] = cmp.Or(l.home[path], link)
-	}
-}
-
 // add adds a file to its log, if it has one.
 func (l *listing) add(dir, name string) {
 	log, e := l.owner(dir, name)
 	if log == "" || !e.matched && l.selector.excludes(e.path) {
 		return
+	}
+	if t, isTarget := l.turns[filepath.Join(dir, uncompressedName(name))]; isTarget && t.link == log {
+		e.turn = t
+		e.form = ""
 	}
 	if e.path == log {
 		e.role = live
@@ -293,7 +285,7 @@ func (l *listing) add(dir, name string) {
 
 func (l *listing) addEntry(log string, e entry) {
 	var err error
-	e.status, err = statPath(e.path)
+	e.status, err = statEntry(e.path)
 	vanished := errors.Is(err, fs.ErrNotExist)
 	if vanished { // its text may have a name that this listing lacks, so the entry stays and fails the look
 		l.at = time.Time{}

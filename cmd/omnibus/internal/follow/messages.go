@@ -84,6 +84,8 @@ type Result struct {
 	Files int
 	// Failed has the files and folders that could not be read to their ends, sorted.
 	Failed []string
+	// Unsent has the logs with text that is left to the next run, sorted.
+	Unsent []string
 	// Missing has the text that was lost before it was sent.
 	Missing []Loss
 	// Gone is the number of files that disappeared after all of their known text was read, but could not be checked for more.

@@ -31,7 +31,6 @@ func (f *follower) regroup() (relist bool, err error) {
 		if err != nil {
 			return err
 		}
-		l.remember(disk)
 		for _, s := range candidates(&disk.file) {
 			if !taken[s] && s.log != l && has(&disk.file, s) {
 				taken[s], relist = true, f.move(s, l, e) || relist
@@ -75,8 +74,12 @@ func (f *follower) orphans() (orphans []*stream) {
 		}
 	}
 	for name, l := range f.logs {
+		listed := make(map[uint64]bool)
+		for _, e := range f.listing.logs[name] {
+			listed[e.status.number] = true
+		}
 		for _, s := range l.streams {
-			if !slices.ContainsFunc(f.listing.logs[name], func(e entry) bool { return e.status.number == s.Seen.ID.Inode }) {
+			if !listed[s.Seen.ID.Inode] {
 				orphans = append(orphans, s)
 			}
 		}

@@ -13,10 +13,10 @@ import (
 const tempSuffix = ".tmp"
 
 var (
-	// dated matches a stamp that begins with a year and a month, or with seconds since 1970.
-	dated = regexp.MustCompile(`^[-._](20\d\d[-._]?[01]\d|1\d{9})`)
 	// logbackTemp matches the number with which logback ends the name of a file that it compresses.
 	logbackTemp = regexp.MustCompile(`(\.[a-z]+)\d{6,}$`)
+	// numbers matches a date or a number with its separators.
+	numbers = regexp.MustCompile(`[-._]?\d+([-._:T]\d+)*`)
 )
 
 // base is the name that a file had before a rotation, and what the rotation has added.
@@ -60,6 +60,24 @@ func appendBases(all []base, stem, ext string) []base {
 	return all
 }
 
+// isDate reports whether a stamp begins with a year and a month, or with seconds since 1970.
+func isDate(stamp string) bool {
+	if len(stamp) < len("-202601") {
+		return false
+	}
+	text := stamp[1:]
+	if text[0] == '1' {
+		return len(leadingRun(text)) >= len("1767225600")
+	}
+
+	year, month := text[:4], text[4:]
+	if strings.IndexByte("-._", month[0]) >= 0 {
+		month = month[1:]
+	}
+	isYear := strings.HasPrefix(year, "20") && leadingRun(year) == year
+	return isYear && len(leadingRun(month)) >= 2 && month[0] <= '1'
+}
+
 func isDigit(c byte) bool { return '0' <= c && c <= '9' }
 
 // archiveEnding returns the ending of a compressed file's name, such as .gz, or "".
@@ -82,6 +100,18 @@ func family(path string) string {
 		return all[len(all)-1].name
 	}
 	return name
+}
+
+// withoutNumbers returns what names have in common that differ only by dates and numbers.
+func withoutNumbers(name string) string { return numbers.ReplaceAllString(name, "") }
+
+// commonPrefix returns the beginning of two names, up to the number or the letter in which they differ.
+func commonPrefix(a, b string) string {
+	n := 0
+	for n < min(len(a), len(b)) && a[n] == b[n] {
+		n++
+	}
+	return strings.TrimRight(a[:n], "0123456789")
 }
 
 // isInstance reports whether a stamp may as well number the logs of several programs, as in worker-2.log.
@@ -109,5 +139,9 @@ func compareNatural(a, b string) int {
 
 // leadingRun returns the digits with which a name begins, or else its first byte.
 func leadingRun(name string) string {
-	return name[:max(1, len(name)-len(strings.TrimLeft(name, "0123456789")))]
+	n := 0
+	for n < len(name) && isDigit(name[n]) {
+		n++
+	}
+	return name[:max(1, n)]
 }

@@ -12,7 +12,9 @@ func (d *decision) sortFiles() {
 	keptTimes := slices.ContainsFunc(d.files, func(f *file) bool { return f.Modified < f.ID.Born })
 	d.timeless = d.copied && !keptTimes
 
-	slices.SortStableFunc(d.files, func(a, b *file) int { return compareFiles(a, b, d.compareTimes(a.Modified, b.Modified)) })
+	slices.SortStableFunc(d.files, func(a, b *file) int {
+		return compareFiles(a, b, cmp.Or(compareTurns(a, b), d.compareTimes(a.Modified, b.Modified)))
+	})
 }
 
 // compareFiles orders a log's files: dated ones by their dates, the live one last, others as given or else by falling numbers.
@@ -31,7 +33,15 @@ func compareFiles(a, b *file, otherwise int) int {
 	return compareNatural(b.stamp, a.stamp)
 }
 
-func (f *file) isDated() bool { return f.stamp != "" && dated.MatchString(f.stamp) }
+func (f *file) isDated() bool { return isDate(f.stamp) }
+
+// compareTurns serves the targets of a link, whose numbers rise, and which a logger may flush or compress in any order.
+func compareTurns(a, b *file) int {
+	if a.turn.number == 0 || b.turn.number == 0 {
+		return 0
+	}
+	return cmp.Compare(a.turn.number, b.turn.number)
+}
 
 func (d *decision) compareTimes(a, b int64) int {
 	if d.timeless {
@@ -54,14 +64,10 @@ func (d *decision) compareStreams(a, b *placement) int {
 
 // compareHistories orders streams by what is more reliable than the times of their files.
 func compareHistories(a, b *placement) int {
-	switch {
-	case a.isNew() && b.isNew():
-		return archivesFirst(a, b)
-	case a.isNew() || b.isNew():
-		return trueFirst(a.wasBegun(), b.wasBegun())
-	default: // streams that had text keep their order, whatever times their files get
+	if !a.isNew() && !b.isNew() { // streams that had text keep their order, whatever times their files get
 		return cmp.Compare(a.rank, b.rank)
 	}
+	return cmp.Or(trueFirst(a.wasBegun(), b.wasBegun()), compareTurns(a.namedFile(), b.namedFile()), archivesFirst(a, b))
 }
 
 // archivesFirst serves compression in the background. The oldest file is compressed first, perhaps after the last write to the next.

@@ -166,6 +166,12 @@ func (s *selector) nameOf(argument string) (path string, isNamed bool) {
 	return filepath.Clean(argument), s.onlyNamed || !IsPattern(argument) && !IsFolder(argument)
 }
 
+// isNamed reports whether an argument names a path, and does not only match it.
+func (s *selector) isNamed(path string) bool {
+	_, isNamed := s.named[path]
+	return isNamed
+}
+
 // indexOf returns the index of the argument that names a stream's file.
 func (s *selector) indexOf(stream *stream) int {
 	return cmp.Or(s.named[stream.Path], s.named[stream.Log]).index

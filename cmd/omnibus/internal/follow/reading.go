@@ -83,7 +83,7 @@ func (f *follower) inheritedPreamble(s *stream) input.Preamble {
 		return p
 	}
 	for _, older := range s.log.streams[:max(0, slices.Index(s.log.streams, s))] {
-		if isLog := f.continues || older.Role == rotated || older.Grew || len(older.Copies) > 0; isLog && older.Progress.Preamble != (input.Preamble{}) {
+		if isLog := f.selector.isNamed(s.Log) || older.Role == rotated || older.Grew || len(older.Copies) > 0; isLog && older.Progress.Preamble != (input.Preamble{}) {
 			p = older.Progress.Preamble
 		}
 	}
@@ -291,7 +291,7 @@ func (r *reading) noteRecord(tag uint64) {
 // countSkipped turns a stream's Skip into lines, by reading them.
 func (f *follower) countSkipped(ctx context.Context, s *stream) error {
 	f.mu.Lock()
-	t := task{s, s.Progress.Skip, paused}
+	t := task{stream: s, to: s.Progress.Skip, ending: paused}
 	if s.Progress.Sent.N == t.to || f.needsWholeFile() { // its last line was sent, too
 		t.ending = final
 	}

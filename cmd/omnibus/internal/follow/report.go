@@ -37,7 +37,7 @@ func (d *decision) report(p *placement) {
 	switch {
 	case d.wasCut(p) && (f != nil || len(p.copies) > 0):
 		d.say(kindTruncated, false, "%s was truncated after it was copied, which destroys any lines in between: prefer a rotation that renames", d.log)
-	case d.wasCut(p) || d.wasOverwritten(p):
+	case d.wasCut(p) || d.wasOverwritten(p) || d.wasEdited(p):
 		d.say(kindAgain, d.hasNewText(), "%s no longer has the text that was read, and counts as a new file: lines may be missing, or arrive twice", r.Path)
 	case d.mayRepeatInput(p):
 		d.say(kindSameText, false, "%s is another file that begins with the %d bytes that were sent: continuing after them", f.path, r.Progress.Sent.N)
@@ -71,14 +71,39 @@ func (d *decision) wasOverwritten(p *placement) bool {
 	return slices.ContainsFunc(d.files, func(f *file) bool { return f.isInode(p.before) && f.role != moved })
 }
 
-// mayRepeatInput reports whether only its text links a file to a stream, although the user may mean it as new input.
+// wasEdited serves sed -i and editors: the log is another file with another text, but one of its ends is the old one's.
+func (d *decision) wasEdited(p *placement) bool {
+	r := p.before
+	next := d.holds[d.live]
+	isReplaced := r.Role == live && p.hasLeft() && next != nil && next.before == nil
+	if !isReplaced || r.Seen.Len <= window || d.live.Len <= window || d.showsRotation() {
+		return false
+	}
+	return d.live.begins(r.Seen.Head) || d.live.hasAt(d.live.Len-r.Seen.End.N, r.Seen.End)
+}
+
+// showsRotation reports whether the log has a rotated file, or had one that is remembered.
+func (d *decision) showsRotation() bool {
+	isRotated := func(f *file) bool { return f.role == rotated }
+	return slices.ContainsFunc(d.files, isRotated) || slices.ContainsFunc(d.broken, isRotated) ||
+		slices.ContainsFunc(d.streams, func(p *placement) bool { return p.before != nil && p.before.Role == rotated })
+}
+
+// mayRepeatInput reports whether only its text links a file to a stream, although the user may mean it as new input. A log that has more
+// than the sent text, or has grown before, is a mirror.
 func (d *decision) mayRepeatInput(p *placement) bool {
 	f, r := p.file, p.before
 	if f == nil || r.Progress.Sent.N == 0 {
 		return false
 	}
-	isRotation := f.Packed || f.isInode(r) || f.hasTimeOf(r)
-	return !isRotation && (f.role == live || d.mayBeInput(f))
+	if isRotation := f.Packed || f.isInode(r) || f.hasTimeOf(r); isRotation {
+		return false
+	}
+	if f.role == live {
+		isMirror := f.Len > r.Progress.Sent.N || r.Grew
+		return !isMirror
+	}
+	return d.mayBeInput(f)
 }
 
 func (d *decision) reportGap(p *placement) {
@@ -97,6 +122,8 @@ func (d *decision) mayHaveGap(p *placement) bool {
 	switch {
 	case !r.Newest || r.Role == dormant || len(p.copies) > 0:
 		return false
+	case d.wasDropped(p):
+		return false
 	case r.Role == moved || r.Gone != 0:
 		return p.hasLeft() && !d.sawAll() && d.hasLostEmptyLog()
 	case p.file == nil:
@@ -104,6 +131,12 @@ func (d *decision) mayHaveGap(p *placement) bool {
 	default:
 		return d.hasLeftUnseen(p) || d.isRelinked(r)
 	}
+}
+
+// wasDropped serves a folder in which finished files come and go under the same name. Nothing has shown this one to be a log.
+func (d *decision) wasDropped(p *placement) bool {
+	isLog := d.named || p.Grew || p.wasAppendedTo() || p.Origin != ""
+	return !isLog && p.hasLeft() && !d.showsRotation()
 }
 
 // sawAll reports whether the last look was a moment ago, and no rotated file has appeared since.

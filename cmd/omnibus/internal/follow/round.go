@@ -8,21 +8,10 @@ import (
 	"io"
 	"slices"
 	"time"
-
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
 )
 
 // idleInterval is the time between two calls of Config.OnIdle.
 const idleInterval = 3 * time.Second
-
-// ending is what the end of a text means.
-type ending int
-
-const (
-	growing ending = iota // a last line without a newline waits, and so does the last record of --record-start
-	paused                // only that line waits
-	final                 // all of the text becomes records
-)
 
 // attempt is a reading of a file. To repeat it would give no further record.
 type attempt struct {
@@ -35,6 +24,7 @@ type task struct {
 	stream *stream
 	to     int64
 	ending ending
+	seen   version // of which to is the length; a scan may find a later one before the task has ended
 }
 
 // rounds yields the work of a run.
@@ -114,12 +104,12 @@ func (r *rounds) collectLog(l *log, now time.Time) (tasks []task) {
 		l.wait, l.failed = false, []string{l.entries[0].path}
 		r.say(newMessage(kindUnreadable, "%s is not sent: %v", l.entries[0].path, l.files[0].broken))
 	}
-	r.again = r.again || l.wait
+	r.again = r.again || l.wait || l.hasBacklog
 	for i, s := range l.streams {
 		if !r.hasWork(s) {
 			continue
 		}
-		if l.wait && s.Progress.finishedBytes() == 0 {
+		if s.queued || (l.wait && s.Progress.finishedBytes() == 0) {
 			break
 		}
 		ending, soon := r.endingOf(s, now)
@@ -132,12 +122,12 @@ func (r *rounds) collectLog(l *log, now time.Time) (tasks []task) {
 				r.reportWaiting(s)
 			}
 		case r.needsWholeFile() && ending != final:
-			if !soon && (!r.runsForever() || now.Sub(s.changed) > patience) {
-				r.say(newMessage(kindWaiting, "%s is open for writing: it is sent once it is closed", s.Path))
+			if !soon && !r.runsForever() {
+				r.say(newMessage(kindWaiting, "%s is being written: a later run sends it", s.Path))
 			}
 		default:
 			r.reportLate(s, l.streams[i+1:])
-			tasks = append(tasks, task{s, s.Seen.Len, ending})
+			tasks = append(tasks, task{s, s.Seen.Len, ending, s.Seen})
 		}
 		if soon && s.Role != live && !s.Newest {
 			if s.holding = cmp.Or(s.holding, now); now.Sub(s.holding) < 2*settle {
@@ -159,47 +149,6 @@ func (f *follower) hasWork(s *stream) bool {
 	default:
 		return s.isUnfinished() || f.Input.Format == "raw" && p.Lines == 0 && s.file.matched
 	}
-}
-
-// needsWholeFile reports whether the format cannot be read while a file grows.
-func (f *follower) needsWholeFile() bool {
-	return f.Input.Format == "raw" || f.Input.CheckFollow() != nil
-}
-
-func (f *follower) recordTimeout() time.Duration {
-	if f.Input.RecordStart == "" {
-		return 0
-	}
-	return cmp.Or(f.Input.RecordTimeout, input.RecordTimeoutDefault)
-}
-
-// endingOf returns what the present end of a stream means. soon reports whether that changes after a short rest.
-func (f *follower) endingOf(s *stream, now time.Time) (e ending, soon bool) {
-	rest := now.Sub(s.changed)
-	complete := rest >= patience && (s.Role != live || !s.Grew)
-	switch {
-	case s.Seen.Packed:
-		return final, false
-	case !f.Follow:
-		complete = true
-	case f.needsWholeFile() || s.Role != live && !s.Newest:
-		complete, soon = rest >= settle, rest < settle
-	}
-	switch {
-	case complete && !f.isBeingWritten(s.file):
-		return final, false
-	case f.Follow && rest < f.recordTimeout():
-		return growing, true
-	}
-	return paused, soon
-}
-
-// isBeingWritten reports whether a file may have more text than its snapshot. The size is last: a writer may just have finished.
-func (f *follower) isBeingWritten(disk *diskFile) bool {
-	if disk.handle == nil && disk.open() == nil {
-		defer disk.close()
-	}
-	return disk.hasWriter() || disk.handle != nil && statOpen(disk.handle.File).size != disk.status.size
 }
 
 func (f *follower) reportWaiting(s *stream) {

@@ -58,13 +58,17 @@ func (c *Config) runsForever() bool { return c.Follow && !c.ExitAtEnd }
 type log struct {
 	name    string
 	streams []*stream   // the oldest first
-	files   []*diskFile // of the last snapshot
+	files   []*diskFile // of the last snapshot, by rising inode numbers
 	entries []entry     // for which that was taken
 	stale   bool        // the snapshot is outdated, whatever the entries say
 	due     time.Time   // when to look again in any case, or zero
 	first   bool        // see situation
 	wait    bool        // see plan
 	failed  []string
+
+	examined   map[inode]*diskFile // what was read since the last snapshot, also by looks that were dropped
+	hasBacklog bool                // the last look has postponed archives
+	heads      map[status][]byte   // of those
 }
 
 // stream is a row, and what this process knows about it.
@@ -75,6 +79,8 @@ type stream struct {
 	changed time.Time // when the text was last seen to change
 	altered bool      // see placement
 	lost    bool
+	queued  bool
+	whole   verdict   // see showsItsEnd
 	tried   attempt   // the last reading
 	failed  bool      // it has failed
 	late    bool      // lines after those of a newer stream were reported
@@ -94,19 +100,26 @@ func (l *log) hasForm(form string) bool {
 
 // lastSeen returns a file of the last snapshot, or nil.
 func (l *log) lastSeen(n inode) *diskFile {
-	for _, f := range l.files {
-		if f.status.inode == n && n.number != 0 {
-			return f
-		}
+	i, found := slices.BinarySearchFunc(l.files, n, func(f *diskFile, n inode) int { return compareInodes(f.status.inode, n) })
+	if !found || n.number == 0 {
+		return nil
 	}
-	return nil
+	return l.files[i]
 }
 
-// remember keeps what was read of a file for the next snapshot.
+func compareInodes(a, b inode) int {
+	return cmp.Or(cmp.Compare(a.number, b.number), cmp.Compare(a.device, b.device))
+}
+
+// remember keeps what was read of a file until the next snapshot.
 func (l *log) remember(f *diskFile) {
-	if l.lastSeen(f.status.inode) == nil {
-		l.files = append(l.files, f)
+	if f.status.number == 0 {
+		return
 	}
+	if l.examined == nil {
+		l.examined = make(map[inode]*diskFile)
+	}
+	l.examined[f.status.inode] = f
 }
 
 // urgency is how soon the table must be saved.
@@ -122,10 +135,11 @@ const (
 type follower struct {
 	Config
 	selector   *selector
-	continues  bool         // see situation
+	isBookmark bool
 	copied     bool         // the table was copied or restored, and so the files may have been
 	save       func() error // stores the table; mu is held
 	handlesMax int
+	portion    int64 // portionBytes, except in tests
 	warnings   input.WarningSet
 	watching   sync.WaitGroup
 	stopWatch  context.CancelFunc
@@ -165,8 +179,11 @@ func newFollower(ctx context.Context, c Config, t table, onlyNamed bool) (*follo
 	}
 	f := &follower{
 		Config: c, selector: s, handlesMax: handlesMax(), logs: make(map[string]*log), since: t.Since, lastID: t.LastID, columns: t.Columns,
-		said: make(map[message]bool), starting: true, stopWatch: func() {},
-		disk: diskReader{ctx: ctx, keepsNULs: onlyNamed || c.Input.AllowsNULs(), keepsLive: c.Input.NoDecompress, keepsMatched: c.Input.SendsFileBytes(), buffer: make([]byte, blockBytes)},
+		said: make(map[message]bool), portion: portionBytes, starting: true, stopWatch: func() {},
+		disk: diskReader{
+			ctx: ctx, keepsNULs: onlyNamed || c.Input.AllowsNULs(), keepsLive: c.Input.NoDecompress, keepsMatched: c.Input.SendsFileBytes(),
+			buffer: make([]byte, blockBytes),
+		},
 	}
 	for _, r := range t.Rows {
 		l := f.logNamed(r.Log)
@@ -175,8 +192,11 @@ func newFollower(ctx context.Context, c Config, t table, onlyNamed bool) (*follo
 	return f, nil
 }
 
-// trustsText returns situation.continues. After a copy, other inodes and times are no sign of other files.
-func (f *follower) trustsText() bool { return f.continues || f.copied && f.starting }
+// isAfterCopy returns situation.copied. Other inodes and times are no sign of other files then.
+func (f *follower) isAfterCopy() bool { return f.copied && f.starting }
+
+// trustsText reports whether its text is enough for a file to continue the stream of another log.
+func (f *follower) trustsText() bool { return f.isBookmark || f.isAfterCopy() }
 
 func (f *follower) logNamed(name string) *log {
 	l := f.logs[name]
@@ -256,7 +276,7 @@ func (f *follower) scan() error {
 			due = append(due, l)
 		}
 	}
-	f.interval = min(max(pollShare*time.Since(now), pollMin), pollMax)
+	f.interval = pollInterval(time.Since(now))
 	if !f.grouped {
 		return nil
 	}
@@ -291,7 +311,19 @@ func (f *follower) scan() error {
 		f.apply(k, now)
 	}
 	f.reportSkipped()
+
+	isBehind := func(l *log) bool { return l.stale || l.hasBacklog }
+	if slices.ContainsFunc(due, isBehind) {
+		f.interval = pollMin
+	} else if f.runsForever() {
+		f.interval = pollInterval(time.Since(now))
+	}
 	return f.saveIfDue()
+}
+
+// pollInterval returns the time between two scans that each take so long.
+func pollInterval(took time.Duration) time.Duration {
+	return min(max(pollShare*took, pollMin), pollMax)
 }
 
 // refreshListing lists the folders again if they may have changed, and reports whether it did.
@@ -312,7 +344,11 @@ func (f *follower) refreshListing(now time.Time) (relisted bool) {
 		}
 	}
 	for _, path := range slices.Sorted(maps.Keys(f.listing.failed)) {
-		f.say(newMessage(kindUnreadable, "%v: files there are not sent", f.listing.failed[path]))
+		if err := f.listing.failed[path]; errors.Is(err, errForeignLink) {
+			f.say(newMessage(kindUnreadable, "%v", err))
+		} else {
+			f.say(newMessage(kindUnreadable, "%v: files there are not sent", err))
+		}
 	}
 	return relisted
 }
@@ -334,7 +370,8 @@ func (f *follower) poll(l *log, relisted bool, now time.Time) bool {
 			f.listing.at, l.stale = time.Time{}, true
 		}
 	}
-	l.stale = l.stale || !slices.Equal(entries, l.entries) || !l.due.IsZero() && !now.Before(l.due)
+	isDue := !l.due.IsZero() && !now.Before(l.due)
+	l.stale = l.stale || isDue || l.hasBacklog || !slices.Equal(entries, l.entries)
 	return l.stale
 }
 
@@ -368,6 +405,12 @@ func (f *follower) apply(k *look, now time.Time) {
 		disk.close()
 	}
 	l.streams, l.files, l.entries, l.wait, l.failed, l.stale, l.first = streams, k.files, k.entries, k.wait, k.failed, false, false
+	slices.SortFunc(l.files, func(a, b *diskFile) int { return compareInodes(a.status.inode, b.status.inode) })
+	l.examined = nil
+	l.hasBacklog = k.postponed != nil
+	if !l.hasBacklog {
+		l.heads = nil
+	}
 	for _, s := range streams {
 		if s.Progress.Start.Line == 0 { // the older streams may be forgotten before it has text
 			s.Progress.Preamble = f.inheritedPreamble(s)
@@ -396,6 +439,7 @@ func (f *follower) place(s *stream, p *placement, now time.Time) {
 		s.changed = now
 	}
 	s.row, s.altered, s.lost = p.row, s.altered || p.altered, s.lost || p.lost
+	s.queued = p.queued
 	if p.file != nil {
 		s.file = p.file.text.(*diskFile)
 	}
@@ -516,6 +560,9 @@ func (f *follower) Result() Result {
 	}
 	for _, l := range f.logs {
 		r.Failed = append(r.Failed, l.failed...)
+		if f.hasUnsentText(l) {
+			r.Unsent = append(r.Unsent, l.name)
+		}
 		for _, s := range l.streams {
 			if s.failed && s.file != nil {
 				r.Failed = append(r.Failed, s.Path)
@@ -523,7 +570,22 @@ func (f *follower) Result() Result {
 		}
 	}
 	slices.Sort(r.Failed)
+	slices.Sort(r.Unsent)
 	return r
+}
+
+// hasUnsentText reports whether a log has text that no reading has tried, or files that were not examined as they are now.
+func (f *follower) hasUnsentText(l *log) bool {
+	if l.stale || l.hasBacklog {
+		return true
+	}
+	return slices.ContainsFunc(l.streams, func(s *stream) bool {
+		if s.file == nil || s.Role == dormant {
+			return false
+		}
+		isUntried := f.hasWork(s) && s.tried.version != s.Seen
+		return isUntried || s.file.hasOtherSize()
+	})
 }
 
 // sleep returns the context's cause if that ends first.

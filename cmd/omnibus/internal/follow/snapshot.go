@@ -1,6 +1,7 @@
 package follow
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,9 +13,10 @@ import (
 // look is a decision about a log, and the snapshot that it was made for.
 type look struct {
 	plan
-	log     *log
-	entries []entry
-	files   []*diskFile
+	log       *log
+	entries   []entry
+	files     []*diskFile
+	postponed *file // see situation
 }
 
 func (k *look) close() {
@@ -23,35 +25,63 @@ func (k *look) close() {
 	}
 }
 
-// look takes a snapshot of a log and decides. It fails if the files change meanwhile.
-func (f *follower) look(l *log, now time.Time) (k *look, err error) {
-	k = &look{log: l, entries: slices.Clone(f.listing.logs[l.name])}
-	doubtful := func(e entry) bool {
-		return !e.matched && e.form != "" && !l.hasForm(e.form) && !l.holds(e.status.number)
-	}
-	// The live file is first: a copy that is made later has all the text that the snapshot has.
-	err = f.addFiles(k, slices.DeleteFunc(slices.Clone(k.entries), doubtful))
-	if err == nil {
-		err = f.addMovedFiles(k, now)
-	}
-	if err == nil {
-		f.decide(k, now)
-		// Files that may be another log's are read only if a stream has lost its name.
-		if slices.ContainsFunc(k.streams, (*placement).hasLostItsName) && slices.ContainsFunc(k.entries, doubtful) {
-			err = f.addFiles(k, slices.DeleteFunc(slices.Clone(k.entries), func(e entry) bool { return !doubtful(e) }))
-			f.decide(k, now)
-		}
-	}
-	for i := 0; err == nil && i < len(k.files); i++ {
-		err = k.files[i].check()
-	}
-	if err != nil {
+// look takes a snapshot of a log and decides. It fails if the files change meanwhile, but what it has read of them is kept.
+func (f *follower) look(l *log, now time.Time) (*look, error) {
+	k := &look{log: l, entries: slices.Clone(f.listing.logs[l.name])}
+	if err := f.examine(k, now); err != nil {
 		k.close()
 		return nil, err
 	}
 	k.wait = k.wait || slices.ContainsFunc(k.entries, func(e entry) bool { return k.isBeingRotated(e, now) })
 	f.closeSpareFiles(k)
 	return k, nil
+}
+
+func (f *follower) examine(k *look, now time.Time) error {
+	var plain, archives, doubtful []entry
+	for _, e := range k.entries {
+		switch {
+		case k.log.isDoubtful(e):
+			doubtful = append(doubtful, e)
+		case f.mayPostpone(k.log) && k.log.isUnknownArchive(e):
+			archives = append(archives, e)
+		default:
+			plain = append(plain, e)
+		}
+	}
+
+	// The live file is first: a copy that is made later has all the text that the snapshot has.
+	if err := f.addFiles(k, plain); err != nil {
+		return err
+	}
+	if err := f.addArchives(k, archives); err != nil {
+		return err
+	}
+	if err := f.addMovedFiles(k, now); err != nil {
+		return err
+	}
+	f.decide(k, now)
+
+	// Files that may be another log's are read only if a stream has lost its name, or has just shown that such names are this log's.
+	hasMoved := func(p *placement) bool { return p.hasLostItsName() || (p.before != nil && p.Form != p.before.Form) }
+	if len(doubtful) > 0 && slices.ContainsFunc(k.streams, hasMoved) {
+		if err := f.addFiles(k, doubtful); err != nil {
+			return err
+		}
+		f.decide(k, now)
+	}
+
+	for _, disk := range k.files {
+		if err := disk.check(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// isDoubtful reports whether an entry may as well be another log's file.
+func (l *log) isDoubtful(e entry) bool {
+	return !e.matched && e.form != "" && !l.hasForm(e.form) && !l.holds(e.status.number)
 }
 
 // isBeingRotated reports whether an unknown file has just got a temporary name, and a new live one has taken its place.
@@ -67,7 +97,7 @@ func (k *look) isBeingRotated(e entry, now time.Time) bool {
 func (f *follower) decide(k *look, now time.Time) {
 	s := situation{
 		log: k.log.name, now: now, since: f.since, first: k.log.first, fromEnd: f.FromEnd, watched: now.Sub(f.scanned) < watchedWithin,
-		continues: f.trustsText(), copied: f.copied && f.starting, list: f.selector.onlyNamed,
+		named: f.selector.isNamed(k.log.name), copied: f.isAfterCopy(), list: f.selector.onlyNamed, postponed: k.postponed,
 	}
 	files, rows := make([]*file, len(k.files)), make([]*row, len(k.log.streams))
 	for i, disk := range k.files {
@@ -92,10 +122,10 @@ func (f *follower) addFiles(k *look, entries []entry) error {
 	return nil
 }
 
-// openFile returns a file of a log. One that has not changed since the last snapshot is not read again.
+// openFile returns a file of a log. One that has not changed since it was last read is not read again.
 func (f *follower) openFile(l *log, e entry) (*diskFile, error) {
-	before := l.lastSeen(e.status.inode)
-	disk := f.disk.newFile(e, before.sharedHandle())
+	seen := l.lastSeen(e.status.inode)
+	disk := f.disk.newFile(e, seen.sharedHandle())
 	if disk.handle != nil {
 		disk.status = statOpen(disk.handle.File)
 	} else if now, _ := statPath(e.path); now.inode == e.status.inode {
@@ -103,16 +133,36 @@ func (f *follower) openFile(l *log, e entry) (*diskFile, error) {
 	} else {
 		return disk, errChanged
 	}
-	unchanged := before != nil && before.status == disk.status
-	if unchanged && before.err == nil && !before.isPreallocated() && (before.broken == nil || before.Packed && before.broken != errArchiveGrowing) {
-		disk.version, disk.broken, disk.sums = before.version, before.broken, before.sums
+
+	before := cmp.Or(l.examined[e.status.inode], seen)
+	if before.isStillTrue(disk.status) {
+		disk.version = before.version
+		disk.broken = before.broken
+		disk.sums = before.sums
 		return disk, nil
 	}
-	var archives []version
-	for _, s := range l.streams {
-		archives = append(append(archives, s.Seen), s.Copies...)
+
+	wasGrowing := before != nil && before.broken != nil && before.status.size != disk.status.size
+	if err := disk.probe(l.archivesAt(e.status.number), wasGrowing); err != nil {
+		return disk, err
 	}
-	return disk, disk.probe(archives, before != nil && before.broken != nil && before.status.size != disk.status.size)
+	l.remember(disk)
+	return disk, nil
+}
+
+// archivesAt returns the archives with an inode's number that the rows describe.
+func (l *log) archivesAt(inode uint64) (archives []version) {
+	for _, s := range l.streams {
+		if s.Seen.Packed && s.Seen.ID.Inode == inode {
+			archives = append(archives, s.Seen)
+		}
+		for _, c := range s.Copies {
+			if c.Packed && c.ID.Inode == inode {
+				archives = append(archives, c)
+			}
+		}
+	}
+	return archives
 }
 
 func (f *diskFile) sharedHandle() *handle {
@@ -125,8 +175,13 @@ func (f *diskFile) sharedHandle() *handle {
 // addMovedFiles adds the files that have left the log's names, so that they can be finished.
 func (f *follower) addMovedFiles(k *look, now time.Time) error {
 	selected := len(k.entries) > 0 || f.selector.includes(k.log.name)
+	byInode := make(map[uint64]*diskFile, len(k.files))
+	for _, disk := range k.files {
+		byInode[disk.ID.Inode] = disk
+	}
+
 	for _, s := range k.log.streams {
-		if s.Gone != 0 || slices.ContainsFunc(k.files, func(disk *diskFile) bool { return disk.isInode(&s.row) }) {
+		if disk := byInode[s.Seen.ID.Inode]; s.Gone != 0 || (disk != nil && disk.isInode(&s.row)) {
 			continue
 		}
 		e := entry{path: s.Path, role: moved}
@@ -139,8 +194,7 @@ func (f *follower) addMovedFiles(k *look, now time.Time) error {
 			e.role = dormant
 		}
 		disk, err := f.openFile(k.log, e)
-		rested := now.Sub(time.Unix(0, max(disk.status.modified, disk.status.changed))) > patience
-		over := s.Role == moved && e.role == moved && rested && disk.Len <= s.Progress.finishedBytes() && !disk.hasWriter()
+		over := s.Role == moved && e.role == moved && k.hasOutlived(s, disk, now)
 		if err == nil && (over || !disk.isInode(&s.row)) {
 			disk.close()
 			continue
@@ -148,8 +202,18 @@ func (f *follower) addMovedFiles(k *look, now time.Time) error {
 		if k.files = append(k.files, disk); err != nil {
 			return err
 		}
+		byInode[disk.ID.Inode] = disk
 	}
 	return nil
+}
+
+// hasOutlived reports whether a file that has left the log's names need not be watched any more. While the log in its place is empty, the
+// logger may not have reopened that.
+func (k *look) hasOutlived(s *stream, disk *diskFile, now time.Time) bool {
+	hasRested := now.Sub(time.Unix(0, max(disk.status.modified, disk.status.changed))) > patience
+	isSent := disk.Len <= s.Progress.finishedBytes()
+	hasEmptyLog := slices.ContainsFunc(k.files, func(other *diskFile) bool { return other.role == live && other.Len == 0 })
+	return hasRested && isSent && !(s.Newest && hasEmptyLog)
 }
 
 // search looks for a row's inode at its last path, in that path's folder, and in the folder's subfolders.
@@ -183,10 +247,14 @@ func indexInodes(index map[uint64]string, dir string, subfolders bool) {
 
 // closeSpareFiles leaves open only the files that may have to be finished after they are deleted, as far as the limit allows.
 func (f *follower) closeSpareFiles(k *look) {
+	holds := make(map[*file]*placement, len(k.streams))
+	for _, p := range k.streams {
+		holds[p.file] = p
+	}
+
 	for _, disk := range k.files {
-		i := slices.IndexFunc(k.streams, func(p *placement) bool { return p.file == &disk.file })
-		switch {
-		case i < 0 || disk.role == dormant || disk.Packed && !k.streams[i].isUnfinished():
+		switch p := holds[&disk.file]; {
+		case p == nil || disk.role == dormant || (disk.Packed && !p.isUnfinished()):
 			disk.close()
 		case f.disk.open > f.handlesMax && k.log.lastSeen(disk.status.inode).sharedHandle() == nil:
 			disk.close()

@@ -4,6 +4,7 @@ package follow
 
 import (
 	"os"
+	"path/filepath"
 
 	"golang.org/x/sys/unix"
 )
@@ -22,6 +23,55 @@ func statPath(path string) (status, error) {
 		return status{}, &os.PathError{Op: "stat", Path: path, Err: err}
 	}
 	return statusOf(&s), nil
+}
+
+// statEntry does not follow a link that has taken a file's place since its folder was read.
+func statEntry(path string) (status, error) {
+	s, err := lstat(path)
+	if err != nil {
+		return status{}, &os.PathError{Op: "stat", Path: path, Err: err}
+	}
+	return statusOf(&s), nil
+}
+
+func lstat(path string) (s unix.Stat_t, err error) {
+	err = unix.Lstat(path, &s)
+	for err == unix.EINTR {
+		err = unix.Lstat(path, &s)
+	}
+	return s, err
+}
+
+// checkLink returns errForeignLink unless a link, and each further one to which it leads, belongs to root or to the owner of their target.
+// It returns errChanged if they no longer lead there.
+func checkLink(link, target string) error {
+	const hopsMax = 40
+	end, err := lstat(target)
+	if err != nil {
+		return errChanged
+	}
+	for range hopsMax {
+		hop, err := lstat(link)
+		if err != nil {
+			return errChanged
+		}
+		if hop.Dev == end.Dev && hop.Ino == end.Ino {
+			return nil
+		}
+		next, err := os.Readlink(link)
+		if err != nil {
+			return errChanged
+		}
+		if hop.Uid != 0 && hop.Uid != end.Uid {
+			return errForeignLink
+		}
+
+		if dir, _ := filepath.Split(link); !filepath.IsAbs(next) {
+			next = dir + next // Join would resolve .. without regard to links
+		}
+		link = next
+	}
+	return errChanged
 }
 
 func statOpen(file *os.File) status {

@@ -29,6 +29,11 @@ func statPath(path string) (status, error) {
 	return statOpen(file), nil
 }
 
+func statEntry(path string) (status, error) { return statPath(path) }
+
+// checkLink accepts all links, because it takes a privilege to create one.
+func checkLink(_, _ string) error { return nil }
+
 func statOpen(file *os.File) status { return statHandle(syscall.Handle(file.Fd())) }
 
 func statHandle(h syscall.Handle) status {
