@@ -99,7 +99,7 @@ func (r *run) playWriter(w writer, log logFunc, disturb func()) {
 	r.logger.write(1)
 	testutil.Eventually(r.t, "the writer has begun its log", func() bool {
 		info, err := os.Stat(r.inLogs(w.log))
-		return err == nil && info.Size() > 0 || len(ended) > 0
+		return (err == nil && info.Size() > 0) || len(ended) > 0
 	})
 	r.runOnce() // files that are rotated before the first start are not sent
 

@@ -21,7 +21,7 @@ type calmFile struct {
 }
 
 // newCalm must follow a scan that has found no log due. The result is valid until a log is stale.
-func (f *follower) newCalm() *calm {
+func (f *follower) newCalm(now time.Time) *calm {
 	c := &calm{done: true}
 	for _, name := range slices.Sorted(maps.Keys(f.logs)) {
 		l := f.logs[name]
@@ -30,8 +30,12 @@ func (f *follower) newCalm() *calm {
 		}
 		c.done = c.done && !l.wait && !slices.ContainsFunc(l.streams, f.hasWork)
 		for _, e := range f.listing.logs[name] {
+			seen := l.lastSeen(e.status.inode)
+			if seen.isResting(now) {
+				continue
+			}
 			file := calmFile{path: e.path, status: e.status}
-			if h := l.lastSeen(e.status.inode).sharedHandle(); h != nil {
+			if h := seen.sharedHandle(); h != nil {
 				file.open = h.File
 			}
 			c.files = append(c.files, file)

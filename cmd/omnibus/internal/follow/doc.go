@@ -8,15 +8,15 @@
 //  3. Names select files, and text identifies them. Names and times order files, and can veto a match of text.
 //  4. Every selected file holds a row, is a proven copy, or is a new stream. So a wrong order cannot lose a file.
 //  5. Lines and their row are committed together, and only if the file still had the snapshot's text after they were read.
-//  6. A decision is a pure function of a log's rows and one snapshot. If files changed meanwhile, it is made again. A start, a restart,
-//     cron and --follow run the same code.
+//  6. A decision is a pure function of a log's rows and one snapshot. If files changed meanwhile, it is made again, but what was read
+//     of unchanged files is kept. A start, a restart, cron and --follow run the same code, with either sink.
 //
 // The way of a line:
 //
-//	pattern.go, names.go, listing.go   which files belong to which log; moved.go for rows that change their log
-//	snapshot.go, file.go               what their texts are now
-//	decide.go                          which file holds which row of table.go
-//	scan.go, round.go                  the loop, and what is read next
+//	pattern.go, names.go, listing.go   which files belong to which log; links.go for links, moved.go for rows that change their log
+//	snapshot.go, file.go               what their texts are now; growth.go and backlog.go keep a look short
+//	decide.go                          which file holds which row of table.go, by the rules of holders.go, copies.go, order.go and report.go
+//	scan.go, round.go, ending.go       the loop, what is read next, and whether its last line is whole
 //	reading.go                         text to records and progress, with package input
 //	journal.go                         one sink: records and progress are stored together
 //	bookmark.go, extents.go            the other: records go to the producer, and a restart reads the same extents again

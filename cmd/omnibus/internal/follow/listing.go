@@ -97,7 +97,8 @@ func (l *listing) renew(now time.Time) {
 	}
 	for _, entries := range l.logs {
 		for _, e := range entries {
-			if s, _ := statPath(e.path); s.inode != e.status.inode {
+			s, _ := statPath(e.path)
+			if s.inode != e.status.inode || (e.role == rotated && s != e.status) { // see isResting
 				return
 			}
 		}

@@ -21,14 +21,16 @@ func TestLook_FailsIfAFileHasVanishedSinceItsFolderWasRead(t *testing.T) {
 
 func TestListing_IsRenewedOnlyIfNamesAndInodesAreTheSame(t *testing.T) {
 	for name, change := range map[string]func(*site){
-		"":        func(*site) {},
-		"created": func(s *site) { s.write("other.log", "b\n") },
+		"":                         func(*site) {},
+		"created":                  func(s *site) { s.write("other.log", "b\n") },
+		"a rotated file has grown": func(s *site) { s.write("app.log.1", "b\n") },
 		"replaced": func(s *site) {
 			s.write("next", "b\n")
 			s.must(os.Rename(s.path("next"), s.path("app.log")))
 		},
 	} {
 		s := newSite(t, "", "*.log")
+		s.write("app.log.1", "old\n")
 		s.write("app.log", "a\n")
 		f, err := newFollower(t.Context(), s.config.Config, table{}, false)
 		s.must(err)

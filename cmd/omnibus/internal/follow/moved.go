@@ -125,5 +125,7 @@ func (f *follower) moveTo(s *stream, to *log) {
 	from := s.log
 	from.streams = slices.DeleteFunc(from.streams, func(other *stream) bool { return other == s })
 	s.log, s.Log, to.streams = to, to.name, append(to.streams, s)
-	from.stale, to.stale, f.unsaved = true, true, urgent
+	f.markStale(from)
+	f.markStale(to)
+	f.unsaved = urgent
 }

@@ -76,18 +76,37 @@ func (f *follower) read(t task, options *input.Options, offset, finished uint64,
 }
 
 // inheritedPreamble returns what the files before a stream have shown, because a program whose log is truncated does not write its
-// column names again. A file that has only replaced another in a folder is a table of its own.
+// column names again.
 func (f *follower) inheritedPreamble(s *stream) input.Preamble {
-	p := s.Progress.Preamble
-	if f.selector.onlyNamed || f.needsWholeFile() {
-		return p
-	}
-	for _, older := range s.log.streams[:max(0, slices.Index(s.log.streams, s))] {
-		if isLog := f.selector.isNamed(s.Log) || older.Role == rotated || older.Grew || len(older.Copies) > 0; isLog && older.Progress.Preamble != (input.Preamble{}) {
-			p = older.Progress.Preamble
+	for _, older := range slices.Backward(s.log.streams[:max(0, slices.Index(s.log.streams, s))]) {
+		if f.passesOnPreamble(older) {
+			return older.Progress.Preamble
 		}
 	}
-	return p
+	return s.Progress.Preamble
+}
+
+// inheritPreambles stores inheritedPreamble in the streams that were not begun. The older ones may be forgotten before these have text.
+func (f *follower) inheritPreambles(l *log) {
+	var last *stream
+	for _, s := range l.streams {
+		if last != nil && s.Progress.Start.Line == 0 {
+			s.Progress.Preamble = last.Progress.Preamble
+		}
+		if f.passesOnPreamble(s) {
+			last = s
+		}
+	}
+}
+
+// passesOnPreamble reports whether a stream's preamble holds for later ones. A file that has only replaced another in a folder is a table
+// of its own.
+func (f *follower) passesOnPreamble(s *stream) bool {
+	if s.Progress.Preamble == (input.Preamble{}) || f.selector.onlyNamed || f.needsWholeFile() {
+		return false
+	}
+	wasCopied := len(s.Copies) > 0
+	return s.Role == rotated || s.Grew || wasCopied || f.selector.isNamed(s.Log)
 }
 
 // swapColumnNames records the column names of a table, and returns those of the most similar earlier one.

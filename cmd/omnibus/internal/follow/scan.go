@@ -22,7 +22,9 @@ const (
 	// watchedWithin is the longest time between two scans in which no file can have come and gone.
 	watchedWithin = 2 * time.Second
 	// lazySaveInterval is how long a change of the table may stay unsaved if only messages depend on it.
+	// A large table waits lazySavePerRow for each row, so that saves take the same share of the time.
 	lazySaveInterval = 5 * time.Second
+	lazySavePerRow   = 5 * time.Millisecond
 
 	streamsMax = 100_000
 )
@@ -56,15 +58,16 @@ func (c *Config) runsForever() bool { return c.Follow && !c.ExitAtEnd }
 
 // log is a path that is named or matches.
 type log struct {
-	name    string
-	streams []*stream   // the oldest first
-	files   []*diskFile // of the last snapshot, by rising inode numbers
-	entries []entry     // for which that was taken
-	stale   bool        // the snapshot is outdated, whatever the entries say
-	due     time.Time   // when to look again in any case, or zero
-	first   bool        // see situation
-	wait    bool        // see plan
-	failed  []string
+	name       string
+	streams    []*stream   // the oldest first
+	files      []*diskFile // of the last snapshot, by rising inode numbers
+	entries    []entry     // for which that was taken
+	stale      bool        // the snapshot is outdated, whatever the entries say
+	mustDecide bool        // and the next look must be at all files
+	due        time.Time   // when to look again in any case, or zero
+	first      bool        // see situation
+	wait       bool        // see plan
+	failed     []string
 
 	examined   map[inode]*diskFile // what was read since the last snapshot, also by looks that were dropped
 	hasBacklog bool                // the last look has postponed archives
@@ -145,24 +148,24 @@ type follower struct {
 	stopWatch  context.CancelFunc
 
 	// mu guards the rest. It is held during a scan and a read, but not while records wait for a sink.
-	mu       sync.Mutex
-	disk     diskReader
-	listing  *listing
-	grouped  bool // the rows have been moved to their logs in this listing
-	logs     map[string]*log
-	calm     *calm                        // nil unless the last scan has found nothing
-	searched map[string]map[uint64]string // the inodes near a folder, during one scan
-	since    int64
-	lastID   int64
-	columns  [][]string
-	scanned  time.Time
-	interval time.Duration
-	starting bool      // not all logs have had their first look, so nothing is saved
-	deadline time.Time // until when a run that ends by itself waits for files to rest
-	unsaved  urgency
-	savedAt  time.Time
-	err      error  // of the watching goroutine
-	block    []byte // the buffer of the current reading
+	mu           sync.Mutex
+	disk         diskReader
+	listing      *listing
+	grouped      bool // the rows have been moved to their logs in this listing
+	logs         map[string]*log
+	calm         *calm                        // nil unless the last scan has found nothing
+	searched     map[string]map[uint64]string // the inodes near a folder, during one scan
+	since        int64
+	lastID       int64
+	columns      [][]string
+	scanned      time.Time
+	interval     time.Duration
+	starting     bool      // not all logs have had their first look, so nothing is saved
+	deadline     time.Time // until when a run that ends by itself waits for files to rest
+	unsaved      urgency
+	nextLazySave time.Time
+	err          error  // of the watching goroutine
+	block        []byte // the buffer of the current reading
 
 	said    map[message]bool
 	stops   bool // a message was printed that stops a bookmark
@@ -208,11 +211,15 @@ func (f *follower) logNamed(name string) *log {
 }
 
 // markStale makes the next scan look at a log.
-func (f *follower) markStale(l *log) { l.stale, f.calm = true, nil }
+func (f *follower) markStale(l *log) {
+	l.stale = true
+	l.mustDecide = true
+	f.calm = nil
+}
 
 // table returns the rows as they are to be stored.
 func (f *follower) table() table {
-	t := table{Since: f.since, LastID: f.lastID, Columns: f.columns, Rows: []row{}}
+	t := table{Since: f.since, LastID: f.lastID, Columns: f.columns, Rows: make([]row, 0, f.countRows())}
 	for _, name := range slices.Sorted(maps.Keys(f.logs)) {
 		for _, s := range f.logs[name].streams {
 			if t.Rows = append(t.Rows, s.row); s.acked != nil {
@@ -281,7 +288,7 @@ func (f *follower) scan() error {
 		return nil
 	}
 	if len(due) == 0 && !relisted {
-		f.calm = f.newCalm()
+		f.calm = f.newCalm(now)
 	}
 	slices.SortFunc(due, func(a, b *log) int { return cmp.Compare(a.name, b.name) })
 	var looks []*look
@@ -362,7 +369,11 @@ func (f *follower) poll(l *log, relisted bool, now time.Time) bool {
 	}
 	for i := 0; i < len(entries) && !relisted; i++ {
 		e := &entries[i]
-		if h := l.lastSeen(e.status.inode).sharedHandle(); h != nil {
+		seen := l.lastSeen(e.status.inode)
+		if seen.isResting(now) {
+			continue
+		}
+		if h := seen.sharedHandle(); h != nil {
 			e.status = statOpen(h.File)
 		} else if s, _ := statPath(e.path); s.inode == e.status.inode {
 			e.status = s
@@ -377,6 +388,11 @@ func (f *follower) poll(l *log, relisted bool, now time.Time) bool {
 
 // apply makes a decision the state of its log.
 func (f *follower) apply(k *look, now time.Time) {
+	if k.grown != nil {
+		f.applyGrowth(k, now)
+		return
+	}
+
 	l := k.log
 	for _, loss := range k.losses {
 		f.reportLoss(loss)
@@ -407,15 +423,12 @@ func (f *follower) apply(k *look, now time.Time) {
 	l.streams, l.files, l.entries, l.wait, l.failed, l.stale, l.first = streams, k.files, k.entries, k.wait, k.failed, false, false
 	slices.SortFunc(l.files, func(a, b *diskFile) int { return compareInodes(a.status.inode, b.status.inode) })
 	l.examined = nil
+	l.mustDecide = false
 	l.hasBacklog = k.postponed != nil
 	if !l.hasBacklog {
 		l.heads = nil
 	}
-	for _, s := range streams {
-		if s.Progress.Start.Line == 0 { // the older streams may be forgotten before it has text
-			s.Progress.Preamble = f.inheritedPreamble(s)
-		}
-	}
+	f.inheritPreambles(l)
 	if l.due, f.skipped = l.nextLook(now), append(f.skipped, k.skipped...); len(streams) == 0 && len(k.entries) == 0 {
 		delete(f.logs, l.name)
 	}
@@ -498,14 +511,27 @@ func (f *follower) reportSkipped() {
 
 // saveIfDue saves the table if it has changed.
 func (f *follower) saveIfDue() error {
-	if f.starting || f.unsaved == saved || f.unsaved == lazy && time.Since(f.savedAt) < lazySaveInterval {
+	if f.starting || f.unsaved == saved {
+		return nil
+	}
+	if f.unsaved == lazy && time.Now().Before(f.nextLazySave) {
 		return nil
 	}
 	return f.save()
 }
 
 // markSaved is called by the sink when it has stored the table.
-func (f *follower) markSaved() { f.unsaved, f.savedAt = saved, time.Now() }
+func (f *follower) markSaved() {
+	f.unsaved = saved
+	f.nextLazySave = time.Now().Add(max(lazySaveInterval, time.Duration(f.countRows())*lazySavePerRow))
+}
+
+func (f *follower) countRows() (rows int) {
+	for _, l := range f.logs {
+		rows += len(l.streams)
+	}
+	return rows
+}
 
 // checkStreamCount returns an error past the limit.
 func checkStreamCount(n int) error {

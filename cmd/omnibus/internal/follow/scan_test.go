@@ -177,3 +177,29 @@ func TestScan_KeepsAMovedLogWhileItsSuccessorIsEmpty(t *testing.T) {
 		s.write("app.log", "b\n")
 	}
 }
+
+func TestLook_IsAtTheLogAloneOnlyIfThatHasGrown(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(*site)
+		files  int
+	}{
+		"it grows":                {func(s *site) { s.write("app.log", "c\n") }, 1},
+		"a rotated one grows too": {func(s *site) { s.write("app.log", "c\n"); s.write("app.log.1", "late\n") }, 2},
+		"it is overwritten":       {func(s *site) { s.must(os.WriteFile(s.path("app.log"), []byte("other\n"), 0o600)) }, 2},
+	} {
+		s := newSite(t, "", "*.log")
+		s.write("app.log.1", "a\n")
+		s.write("app.log", "b\n")
+		r := s.started()
+		l := r.logs[s.path("app.log")]
+
+		c.change(s)
+		r.poll(l, false, time.Now())
+		k, err := r.look(l, time.Now())
+		s.must(err)
+		k.close()
+		if len(k.files) != c.files {
+			t.Errorf("%s: the look has %d files, want %d", name, len(k.files), c.files)
+		}
+	}
+}

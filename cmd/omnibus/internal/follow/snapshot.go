@@ -16,7 +16,8 @@ type look struct {
 	log       *log
 	entries   []entry
 	files     []*diskFile
-	postponed *file // see situation
+	postponed *file   // see situation
+	grown     *stream // if not nil, the look has only its file
 }
 
 func (k *look) close() {
@@ -27,6 +28,11 @@ func (k *look) close() {
 
 // look takes a snapshot of a log and decides. It fails if the files change meanwhile, but what it has read of them is kept.
 func (f *follower) look(l *log, now time.Time) (*look, error) {
+	if k := f.lookAtGrowth(l, now); k != nil {
+		return k, nil
+	}
+
+	l.mustDecide = true
 	k := &look{log: l, entries: slices.Clone(f.listing.logs[l.name])}
 	if err := f.examine(k, now); err != nil {
 		k.close()
@@ -60,7 +66,7 @@ func (f *follower) examine(k *look, now time.Time) error {
 	if err := f.addMovedFiles(k, now); err != nil {
 		return err
 	}
-	f.decide(k, now)
+	f.decide(k, k.log.streams, now)
 
 	// Files that may be another log's are read only if a stream has lost its name, or has just shown that such names are this log's.
 	hasMoved := func(p *placement) bool { return p.hasLostItsName() || (p.before != nil && p.Form != p.before.Form) }
@@ -68,7 +74,7 @@ func (f *follower) examine(k *look, now time.Time) error {
 		if err := f.addFiles(k, doubtful); err != nil {
 			return err
 		}
-		f.decide(k, now)
+		f.decide(k, k.log.streams, now)
 	}
 
 	for _, disk := range k.files {
@@ -94,18 +100,18 @@ func (k *look) isBeingRotated(e entry, now time.Time) bool {
 	return e.form == tempSuffix && isRecent(e.status.changed) && !slices.ContainsFunc(k.streams, holds) && slices.ContainsFunc(k.streams, follows)
 }
 
-func (f *follower) decide(k *look, now time.Time) {
+func (f *follower) decide(k *look, streams []*stream, now time.Time) {
 	s := situation{
 		log: k.log.name, now: now, since: f.since, first: k.log.first, fromEnd: f.FromEnd, watched: now.Sub(f.scanned) < watchedWithin,
 		named: f.selector.isNamed(k.log.name), copied: f.isAfterCopy(), list: f.selector.onlyNamed, postponed: k.postponed,
 	}
-	files, rows := make([]*file, len(k.files)), make([]*row, len(k.log.streams))
+	files, rows := make([]*file, len(k.files)), make([]*row, len(streams))
 	for i, disk := range k.files {
 		if files[i] = &disk.file; disk.role == live && disk.path != s.log {
 			s.origin = disk.path
 		}
 	}
-	for i, stream := range k.log.streams {
+	for i, stream := range streams {
 		rows[i] = &stream.row
 	}
 	k.plan = decide(rows, files, s)
@@ -126,15 +132,18 @@ func (f *follower) addFiles(k *look, entries []entry) error {
 func (f *follower) openFile(l *log, e entry) (*diskFile, error) {
 	seen := l.lastSeen(e.status.inode)
 	disk := f.disk.newFile(e, seen.sharedHandle())
-	if disk.handle != nil {
+	before := cmp.Or(l.examined[e.status.inode], seen)
+	switch {
+	case disk.handle != nil:
 		disk.status = statOpen(disk.handle.File)
-	} else if now, _ := statPath(e.path); now.inode == e.status.inode {
-		disk.status = now
-	} else {
-		return disk, errChanged
+	case before.isStillTrue(e.status) && before.Packed: // no archive grows
+	default:
+		disk.status, _ = statPath(e.path)
+		if disk.status.inode != e.status.inode {
+			return disk, errChanged
+		}
 	}
 
-	before := cmp.Or(l.examined[e.status.inode], seen)
 	if before.isStillTrue(disk.status) {
 		disk.version = before.version
 		disk.broken = before.broken
