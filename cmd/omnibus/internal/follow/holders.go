@@ -92,9 +92,11 @@ func (d *decision) isSuperseded(old *file, r *row) bool {
 	})
 }
 
-// isUpdatedCopy serves rsync and editors, which write all of the old file and more to a new one, and give that the log's name.
+// isUpdatedCopy serves rsync and editors, which write all of the old file and more to a new one. That has the log's name, or a rotated one
+// if the original was rotated meanwhile.
 func (d *decision) isUpdatedCopy(f, old *file, r *row) bool {
-	return f.role == live && d.isHeir(f, r) && f.beginsWith(old)
+	isMirroredRotation := f.Len > old.Len && d.holds[f] == nil && !d.isBanner(r)
+	return (f.role == live || isMirroredRotation) && d.isHeir(f, r) && f.beginsWith(old)
 }
 
 // mayBeCorrectedIn reports whether a stream has stopped at bad input, and a file has the name under which the user would correct it.
