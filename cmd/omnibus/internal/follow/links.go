@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -77,6 +78,22 @@ func (l *listing) addLinkHomes(link, target string) {
 	for _, path := range []string{target, filepath.Join(filepath.Dir(target), filepath.Base(link))} {
 		l.home[path] = cmp.Or(l.home[path], link)
 	}
+}
+
+// announcedTarget returns the target of a link that leads to no file yet, or "". winston and pino-roll move the link before they create
+// the file.
+func (l *listing) announcedTarget(link string) string {
+	if l.links[link] != (inode{}) {
+		return ""
+	}
+	target, err := os.Readlink(link)
+	if err != nil {
+		return ""
+	}
+	if !filepath.IsAbs(target) {
+		target = filepath.Join(resolveLinks(filepath.Dir(link)), target)
+	}
+	return filepath.Join(resolveLinks(filepath.Dir(target)), filepath.Base(target))
 }
 
 // addTurns makes the files between a link's earlier targets and its present one its rotated files.

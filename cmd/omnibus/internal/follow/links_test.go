@@ -44,6 +44,18 @@ func TestRun_SendsTheFilesBetweenTheTargetsOfALink(t *testing.T) {
 	}
 }
 
+func TestRun_OrdersTheTargetsOfALinkThatLeadsToNoFileYet(t *testing.T) {
+	s := newSite(t, "", "current.log")
+	s.write("app.log", "a\n")
+	s.link("current.log", "app.log")
+	s.expect("a")
+
+	s.write("app.log.2", "c\n")
+	s.write("app.log.1", "b\n")
+	s.link("current.log", "app.log.3")
+	s.expect("b", "c")
+}
+
 func TestRun_LeavesOutAnOldFileWhoseNameLiesBetweenTheTargets(t *testing.T) {
 	s := newSite(t, "", "current.log")
 	s.write("05-12-2025.log", "old\n")

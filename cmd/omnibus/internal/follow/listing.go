@@ -242,8 +242,10 @@ func (l *listing) findHomes(now time.Time) (targets map[string]string) {
 	if l.selector.onlyNamed {
 		return targets
 	}
-	for link, target := range targets {
-		l.addTurns(link, target, now)
+	for link := range l.links {
+		if target := cmp.Or(targets[link], l.announcedTarget(link)); target != "" {
+			l.addTurns(link, target, now)
+		}
 	}
 
 	olddir, dirs := l.selector.olddir, make(map[string]bool)
