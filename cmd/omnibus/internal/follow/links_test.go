@@ -56,6 +56,22 @@ func TestRun_OrdersTheTargetsOfALinkThatLeadsToNoFileYet(t *testing.T) {
 	s.expect("b", "c")
 }
 
+func TestRun_ReportsATargetThatIsFilledAfterTheNext(t *testing.T) {
+	s := newSite(t, "", "current.log")
+	s.write("app.1.log", "a\n")
+	s.link("current.log", "app.1.log")
+	s.expect("a")
+
+	s.write("app.2.log", "")
+	s.write("app.3.log", "c\n")
+	s.write("app.4.log", "")
+	s.link("current.log", "app.4.log")
+	s.expect("c")
+
+	s.write("app.2.log", "b\n")
+	s.expect("b", "[late]")
+}
+
 func TestRun_LeavesOutAnOldFileWhoseNameLiesBetweenTheTargets(t *testing.T) {
 	s := newSite(t, "", "current.log")
 	s.write("05-12-2025.log", "old\n")

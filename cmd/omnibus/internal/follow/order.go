@@ -67,7 +67,7 @@ func compareHistories(a, b *placement) int {
 	if !a.isNew() && !b.isNew() { // streams that had text keep their order, whatever times their files get
 		return cmp.Compare(a.rank, b.rank)
 	}
-	return cmp.Or(trueFirst(a.wasBegun(), b.wasBegun()), compareTurns(a.namedFile(), b.namedFile()), archivesFirst(a, b))
+	return cmp.Or(compareTurns(a.namedFile(), b.namedFile()), trueFirst(a.wasBegun(), b.wasBegun()), archivesFirst(a, b))
 }
 
 // archivesFirst serves compression in the background. The oldest file is compressed first, perhaps after the last write to the next.
