@@ -203,7 +203,7 @@ func TestResume_SendsAChangedListOnce(t *testing.T) {
 			l.write("b.log", "ok\n", "ok")
 			l.send("*.log --resume={d}/mark", 0)
 		},
-		"a new file with the name and the short text of a deleted one, and more": func(l *logs) {
+		"a longer file with the name and the short text of a deleted one": func(l *logs) {
 			l.add("a.log", 1)
 			l.must(os.Chtimes(l.path("a.log"), time.Time{}, time.Now().Add(-time.Hour)))
 			l.send("a.log", 0)
@@ -227,7 +227,7 @@ func TestResume_SendsAChangedListOnce(t *testing.T) {
 			l.must(os.CopyFS(l.path("last"), os.DirFS(l.path("new"))))
 			l.must(os.RemoveAll(l.path("new")))
 			l.add("last/b.log", 3)
-			l.send("last/*.log", 0)
+			l.send("last/*.log", 0, "was copied or restored")
 			l.send("last/*.log", 0)
 		},
 		"a changed file": func(l *logs) {
