@@ -321,6 +321,7 @@ func (r *folderRun) awaitSyncLoop(ctx context.Context) {
 // finish prints the summary. closed is the error of closing the producer.
 func (r *folderRun) finish(ctx context.Context, result follow.Result, closed error) error {
 	s := folderSummary{r.summary(r.accepted+r.own.skipped, closed), result.Files, result.Failed, result.Unsent, result.Missing, result.Gone}
+	s.isPartial = len(s.Unsent) > 0 || len(s.Failed) > 0
 	signaled := cli.Interrupted(ctx)
 	code := cli.MostSevere(
 		cli.ExitCodeIf(signaled && (s.Waiting > 0 || !r.runsUntilSignal()), cli.ExitInterrupted), // a signal is the normal end of a followed input
@@ -330,7 +331,7 @@ func (r *folderRun) finish(ctx context.Context, result follow.Result, closed err
 		cli.ExitCodeIf(s.Skipped > 0 || len(s.Failed) > 0 || len(s.Missing) > 0, cli.ExitBadInput),
 	)
 	if !r.Flags.Quiet || code != cli.ExitOK {
-		r.errors.printTo(summaryOutput(r.factory.IO, code), s.recordsText(r.journalRun)+s.filesText())
+		r.errors.printTo(summaryOutput(r.factory.IO, code), s.text(r.journalRun)+s.filesText())
 	}
 	if r.Flags.Summary == summaryJSON {
 		if err := json.NewEncoder(r.factory.IO.Out).Encode(s); err != nil {
@@ -342,14 +343,6 @@ func (r *folderRun) finish(ctx context.Context, result follow.Result, closed err
 
 // failedFilesShownMax is the number of failed files that the summary names.
 const failedFilesShownMax = 5
-
-// recordsText does not speak of all records while files have further ones.
-func (s *folderSummary) recordsText(r *journalRun) string {
-	if len(s.Unsent) == 0 {
-		return s.text(r)
-	}
-	return strings.Replace(s.text(r), "acknowledged all", "acknowledged these", 1)
-}
 
 func (s *folderSummary) filesText() string {
 	text := "; matching files: " + cli.FormatCount(uint64(s.Files))

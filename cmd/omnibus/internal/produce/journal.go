@@ -97,6 +97,8 @@ type journalSummary struct {
 	LostByKafka bool `json:"lost_by_kafka,omitempty"`
 	// Created lists the topics that did not exist before the run.
 	Created []string `json:"created_topics,omitempty"`
+
+	isPartial bool // the input has further records, which were not read
 }
 
 // runWithJournal stores the input, and waits until the journal is empty. The error carries the exit code.
@@ -280,10 +282,13 @@ func (s *journalSummary) text(r *journalRun) string {
 	if s.Rejected > 0 {
 		text += fmt.Sprintf("; Kafka rejected %s (to export: %s)", cli.FormatCount(s.Rejected), cli.ExportRefusedCommand(r.dir))
 	}
+	isAcked := !r.own.fatal && s.Rejected == 0 && !r.queue.incomplete && !s.LostByKafka
 	switch {
 	case s.Waiting > 0:
 		text += fmt.Sprintf("; %s not sent yet: they stay for the next run", cli.FormatCount(uint64(s.Waiting)))
-	case !r.own.fatal && s.Rejected == 0 && !r.queue.incomplete && !s.LostByKafka:
+	case isAcked && s.isPartial:
+		text += "; Kafka has acknowledged these"
+	case isAcked:
 		text += "; Kafka has acknowledged all"
 	}
 	if s.LostByKafka {

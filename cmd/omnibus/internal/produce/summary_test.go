@@ -138,3 +138,10 @@ func TestJournalSummary_DoesNotClaimRecordsThatKafkaLost(t *testing.T) {
 		t.Error(text)
 	}
 }
+
+func TestJournalSummary_DoesNotSpeakOfAllWhileRecordsAreUnread(t *testing.T) {
+	s := journalSummary{Read: 1, Stored: 1, isPartial: true}
+	if text := s.text(&journalRun{job: &job{options: new(options)}}); !strings.HasSuffix(text, "; Kafka has acknowledged these") {
+		t.Error(text)
+	}
+}
