@@ -96,6 +96,25 @@ func (l *listing) announcedTarget(link string) string {
 	return filepath.Join(resolveLinks(filepath.Dir(target)), filepath.Base(target))
 }
 
+// noteLink records since when a log has had new files but no link to order them by.
+func (l *log) noteLink(entries []entry, now time.Time) {
+	showsLink := func(e entry) bool { return e.role == live || e.turn.link != "" }
+	wasTarget := func(s *stream) bool { return s.Origin != "" }
+	isNew := func(e entry) bool { return !l.holds(e.status.number) }
+
+	isUnlinked := !slices.ContainsFunc(entries, showsLink) && slices.ContainsFunc(l.streams, wasTarget)
+	if isUnlinked && slices.ContainsFunc(entries, isNew) {
+		l.unlinked = cmp.Or(l.unlinked, now)
+	} else {
+		l.unlinked = time.Time{}
+	}
+}
+
+// awaitsLink serves winston and pino-roll, which remove the link before they create it again.
+func (l *log) awaitsLink(now time.Time) bool {
+	return !l.unlinked.IsZero() && now.Sub(l.unlinked) < settle
+}
+
 // addTurns makes the files between a link's earlier targets and its present one its rotated files.
 func (l *listing) addTurns(link, target string, now time.Time) {
 	s := newSeries(l.known[link], target)

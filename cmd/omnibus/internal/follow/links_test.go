@@ -2,6 +2,7 @@ package follow
 
 import (
 	"os"
+	"slices"
 	"testing"
 	"time"
 )
@@ -54,6 +55,41 @@ func TestRun_OrdersTheTargetsOfALinkThatLeadsToNoFileYet(t *testing.T) {
 	s.write("app.log.1", "b\n")
 	s.link("current.log", "app.log.3")
 	s.expect("b", "c")
+}
+
+func TestScan_WaitsForALinkThatIsBeingReplaced(t *testing.T) {
+	s := newSite(t, "", "current.log")
+	s.write("app.log", "a\n")
+	s.link("current.log", "app.log")
+	r := s.started()
+	r.since -= int64(patience) // so that files which have rested are not from before the first start
+	s.finishAll(r)
+
+	s.write("app.log.1", "b\n")
+	s.write("app.log.2", "c\n")
+	s.age("app.log.1", 2*settle)
+	s.age("app.log.2", 3*settle) // a logger may finish its files in any order
+	s.remove("current.log")
+	sent := s.finishAll(r)
+
+	s.write("app.log.3", "d\n")
+	s.link("current.log", "app.log.3")
+	sent = append(sent, s.finishAll(r)...)
+	if want := []string{"app.log.1", "app.log.2", "app.log.3"}; !slices.Equal(sent, want) {
+		t.Errorf("sent %q, want %q", sent, want)
+	}
+}
+
+func TestRun_SendsTheRotatedFilesOfALinkThatStaysAway(t *testing.T) {
+	s := newSite(t, "", "current.log")
+	s.write("pod/0.log", "a\n")
+	s.link("current.log", "pod/0.log")
+	s.expect("a")
+
+	s.rename("pod/0.log", "pod/0.log.20260101-000000")
+	s.write("pod/0.log.20260102-000000", "b\n")
+	s.remove("current.log")
+	s.expect("b")
 }
 
 func TestRun_ReportsATargetThatIsFilledAfterTheNext(t *testing.T) {

@@ -68,6 +68,7 @@ type log struct {
 	first      bool        // see situation
 	wait       bool        // see plan
 	failed     []string
+	unlinked   time.Time // see noteLink
 
 	examined   map[inode]*diskFile // what was read since the last snapshot, also by looks that were dropped
 	hasBacklog bool                // the last look has postponed archives

@@ -28,6 +28,10 @@ func (k *look) close() {
 
 // look takes a snapshot of a log and decides. It fails if the files change meanwhile, but what it has read of them is kept.
 func (f *follower) look(l *log, now time.Time) (*look, error) {
+	l.noteLink(f.listing.logs[l.name], now)
+	if l.awaitsLink(now) {
+		return nil, errChanged
+	}
 	if k := f.lookAtGrowth(l, now); k != nil {
 		return k, nil
 	}
