@@ -1,7 +1,8 @@
 package follow
 
 // The decision. It reads no clock, opens no file, and changes none of its arguments. Its rules are in holders.go, copies.go, order.go and
-// report.go. Each names the situation that it serves, and has a row in TestDecide or TestDecide_Rules that fails without it.
+// report.go. Each names the situation that it serves, and has a test that fails without it. Most are rows of TestDecide or
+// TestDecide_Rules.
 
 import (
 	"cmp"

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -76,6 +77,13 @@ func isDate(stamp string) bool {
 	}
 	isYear := strings.HasPrefix(year, "20") && leadingRun(year) == year
 	return isYear && len(leadingRun(month)) >= 2 && month[0] <= '1'
+}
+
+// hasDate reports whether any part of a name is a date.
+func hasDate(name string) bool {
+	return slices.ContainsFunc(numbers.FindAllString(name, -1), func(number string) bool {
+		return isDate("-" + strings.TrimLeft(number, "-._"))
+	})
 }
 
 func isDigit(c byte) bool { return '0' <= c && c <= '9' }

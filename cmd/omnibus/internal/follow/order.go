@@ -4,6 +4,7 @@ package follow
 
 import (
 	"cmp"
+	"path/filepath"
 	"slices"
 )
 
@@ -13,7 +14,8 @@ func (d *decision) sortFiles() {
 	d.timeless = d.copied && !keptTimes
 
 	slices.SortStableFunc(d.files, func(a, b *file) int {
-		return compareFiles(a, b, cmp.Or(compareTurns(a, b), d.compareTimes(a.Modified, b.Modified)))
+		order := cmp.Or(compareTurns(a, b), d.compareTimes(a.Modified, b.Modified))
+		return cmp.Or(d.sequelsLast(a, b), compareFiles(a, b, order))
 	})
 }
 
@@ -34,6 +36,18 @@ func compareFiles(a, b *file, otherwise int) int {
 }
 
 func (f *file) isDated() bool { return isDate(f.stamp) }
+
+func (d *decision) sequelsLast(a, b *file) int { return trueLast(d.isSequel(a), d.isSequel(b)) }
+
+// isSequel serves winston, which leaves a full app-2026-01-31.log as it is, and goes on in app-2026-01-31.log.1. A file that was renamed
+// is older than the log, and a copy is written before the log is truncated.
+func (d *decision) isSequel(f *file) bool {
+	if d.live == nil || d.timeless || !f.awaitsCompression() || f.isDated() {
+		return false
+	}
+	isYounger := f.ID.Born >= d.live.ID.Born && f.Modified > d.live.Modified
+	return isYounger && hasDate(filepath.Base(d.log))
+}
 
 // compareTurns serves the targets of a link, whose numbers rise, and which a logger may flush or compress in any order.
 func compareTurns(a, b *file) int {
@@ -59,7 +73,7 @@ func (d *decision) compareStreams(a, b *placement) int {
 		return cmp.Or(trueLast(a.isNew(), b.isNew()), cmp.Compare(a.rank, b.rank))
 	}
 	order := cmp.Or(compareHistories(a, b), d.compareTimes(a.Written, b.Written))
-	return compareFiles(a.namedFile(), b.namedFile(), order)
+	return cmp.Or(d.sequelsLast(a.namedFile(), b.namedFile()), compareFiles(a.namedFile(), b.namedFile(), order))
 }
 
 // compareHistories orders streams by what is more reliable than the times of their files.
