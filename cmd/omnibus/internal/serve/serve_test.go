@@ -162,10 +162,13 @@ func TestMistakesAreToldInFlags(t *testing.T) {
 		{[]string{"--listen", busy.Addr().String()}, cli.ExitFatal, busy.Addr().String()},
 		{[]string{"--listen", "127.0.0.1:0", "--data", file}, cli.ExitFatal, file},
 	} {
-		f := &cli.Factory{
-			IO:     &cli.IO{Out: io.Discard, Err: io.Discard},
-			Getenv: func(string) string { return t.TempDir() },
+		homeOnly := func(name string) string {
+			if strings.HasPrefix(name, "OMNIBUS_") {
+				return ""
+			}
+			return t.TempDir()
 		}
+		f := &cli.Factory{IO: &cli.IO{Out: io.Discard, Err: io.Discard}, Getenv: homeOnly}
 		err := run(t.Context(), f, test.args...)
 		if code := cli.ExitCodeOf(err); err == nil || code != test.code || !strings.Contains(err.Error(), test.want) {
 			t.Errorf("%q: code %d, %v; want code %d and %q", test.args, code, err, test.code, test.want)
