@@ -195,7 +195,11 @@ func (b *Bookmark) load(ctx context.Context) (err error) {
 	if b.follower, err = newFollower(ctx, c.Config, s.Table, !c.Follow); err != nil {
 		return err
 	}
-	b.isBookmark, b.copied, b.save, s.Table = true, isCopiedState(c.State, s.Created), b.write, table{}
+	s.Table = table{}
+
+	b.isBookmark = true
+	b.copied = isCopiedState(c.State, s.Created)
+	b.save = b.write
 	if err := b.start(ctx); err != nil {
 		return err
 	}

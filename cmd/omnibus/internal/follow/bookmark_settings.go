@@ -38,8 +38,11 @@ func (s *bookmarkState) checkSameJob(c *BookmarkConfig) error {
 	}
 	for _, name := range slices.Sorted(slices.Values(slices.AppendSeq(slices.Collect(maps.Keys(s.Options)), maps.Keys(c.Options)))) {
 		before, now := s.Options[name], c.Options[name]
+		staysAsBegun := name == PartitionerClass || name == CRLFEndsLines || name == RawKeepsBytes
+		staysForNow := name == RequestSize && !s.Settled
+
 		switch {
-		case before == now || name == PartitionerClass || name == CRLFEndsLines || name == RawKeepsBytes || name == RequestSize && !s.Settled:
+		case before == now || staysAsBegun || staysForNow:
 		case name == RequestSize, before == "" && c.mayAdd(name) && (s.Settled || name == "--quotes"): // unsettled records are compared with the log
 			s.Options[name] = now
 		default:
