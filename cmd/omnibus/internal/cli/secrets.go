@@ -83,11 +83,12 @@ func (s *Secrets) add(lead, text string) {
 	}
 }
 
-// spellings returns a text as it is, and as it stands between the quotes of Go and of JSON.
+// spellings returns a text as it is, and as it stands between the quotes of Go and of JSON, and in a file of properties.
 func spellings(text string) []string {
 	quoted := strconv.Quote(text)
 	inGo := quoted[1 : len(quoted)-1]
-	return []string{text, inGo, jsonEscapes.Replace(inGo)}
+	inProperties := strings.ReplaceAll(text, `\`, `\\`)
+	return []string{text, inGo, jsonEscapes.Replace(inGo), inProperties}
 }
 
 // jsonEscapes has the characters that encoding/json escapes and Go does not.
