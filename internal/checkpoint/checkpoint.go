@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/omnibus-kafka/omnibus/internal/partitioner"
+	"github.com/omnibus-kafka/omnibus/internal/idempotence"
 )
 
 // Producer ids of checkpoints without sequences.
@@ -55,10 +55,18 @@ func inDoubtFrom(position uint64) PartitionCheckpoint {
 }
 
 // Started reports whether a record of the partition was sent.
-func (m *PartitionCheckpoint) Started() bool { return m.ProducerID != producerIDUnsent }
+func (pc *PartitionCheckpoint) Started() bool { return pc.ProducerID != producerIDUnsent }
 
 // HasSequences reports whether the partition's leader knows the sequences in the checkpoint.
-func (m *PartitionCheckpoint) HasSequences() bool { return m.ProducerID >= 0 }
+func (pc *PartitionCheckpoint) HasSequences() bool { return pc.ProducerID >= 0 }
+
+// isOpen reports whether records from From on may have been sent under the checkpoint's sequences.
+func (pc *PartitionCheckpoint) isOpen() bool { return pc.HasSequences() && !pc.Closed }
+
+// producer returns the producer id and epoch of the checkpoint's sequences.
+func (pc *PartitionCheckpoint) producer() idempotence.ProducerID {
+	return idempotence.ProducerID{ID: pc.ProducerID, Epoch: pc.Epoch}
+}
 
 // epochFenceState is the state of a partition's change to a new epoch. Once the leader has a record of the new epoch, it rejects requests
 // of an earlier process.
@@ -103,12 +111,12 @@ type TopicCheckpoint struct {
 }
 
 // isRecreated reports whether the topic with an id is another one than that of the checkpoints.
-func (m *TopicCheckpoint) isRecreated(id TopicID) bool { return m.ID != id && m.ID != TopicID{} }
+func (tc *TopicCheckpoint) isRecreated(id TopicID) bool { return tc.ID != id && tc.ID != TopicID{} }
 
 // ResetToPosition makes sending continue at a position after all others, whatever became of the records before it.
-func (m *TopicCheckpoint) ResetToPosition(position uint64) {
-	for partition := range m.ByPartition {
-		m.ByPartition[partition] = inDoubtFrom(position)
+func (tc *TopicCheckpoint) ResetToPosition(position uint64) {
+	for partition := range tc.ByPartition {
+		tc.ByPartition[partition] = inDoubtFrom(position)
 	}
 }
 
@@ -127,6 +135,7 @@ func (id *TopicID) UnmarshalText(text []byte) error {
 	if len(text) != hex.EncodedLen(len(id)) {
 		return errors.New("a topic id must have 32 digits")
 	}
+
 	_, err := hex.Decode(id[:], text)
 	return err
 }
@@ -141,21 +150,23 @@ type checkpointJSON struct {
 }
 
 // Encode returns the checkpoints as JSON, for a source that stores nothing else.
-func (m Checkpoint) Encode() ([]byte, error) { return json.Marshal(checkpointJSON{formatVersion, m}) }
+func (c Checkpoint) Encode() ([]byte, error) { return json.Marshal(checkpointJSON{formatVersion, c}) }
 
 // Parse reads the output of Encode. An empty text has no checkpoints.
 func Parse(text []byte) (Checkpoint, error) {
-	var v checkpointJSON
 	if len(text) == 0 {
-		return v.Checkpoint, nil
+		return Checkpoint{}, nil
 	}
-	switch err := json.Unmarshal(text, &v); {
-	case err != nil:
-		return v.Checkpoint, err
-	case v.Version > formatVersion:
-		return v.Checkpoint, fmt.Errorf("written by a newer omnibus (format version %d, this one reads %d): use the newer omnibus", v.Version, formatVersion)
+
+	var stored checkpointJSON
+	if err := json.Unmarshal(text, &stored); err != nil {
+		return stored.Checkpoint, err
 	}
-	return v.Checkpoint, nil
+	if stored.Version > formatVersion {
+		return stored.Checkpoint, fmt.Errorf("written by a newer omnibus (format version %d, this one reads %d): use the newer omnibus",
+			stored.Version, formatVersion)
+	}
+	return stored.Checkpoint, nil
 }
 
 // RecordState is what saved checkpoints say about a record.
@@ -185,22 +196,27 @@ type savedTopic struct {
 func NewSavedView(checkpoint *Checkpoint) *SavedView {
 	s := &SavedView{topics: make(map[string]*savedTopic, len(checkpoint.Topics))}
 	for name, topic := range checkpoint.Topics {
-		t := &savedTopic{checkpoint: make(map[int32]PartitionCheckpoint, len(topic.ByPartition))}
-		for partition, m := range topic.ByPartition {
-			m.Rejected, m.DeadLettered = slices.Sorted(slices.Values(m.Rejected)), slices.Sorted(slices.Values(m.DeadLettered))
-			t.checkpoint[partition] = m
-		}
-		unknown := func(s PartitionMapping) bool {
-			_, err := partitioner.ParseSavedPartitioner(s.Rule)
-			return err != nil || s.Partitions <= 0
-		}
-		if !slices.ContainsFunc(topic.mappings(), unknown) {
-			t.mappings = newMappingList(&topic)
-		}
-		s.topics[name] = t
+		s.topics[name] = newSavedTopic(&topic)
 	}
 	return s
 }
+
+func newSavedTopic(topic *TopicCheckpoint) *savedTopic {
+	t := &savedTopic{checkpoint: make(map[int32]PartitionCheckpoint, len(topic.ByPartition))}
+	for partition, pc := range topic.ByPartition {
+		pc.Rejected = sorted(pc.Rejected)
+		pc.DeadLettered = sorted(pc.DeadLettered)
+		t.checkpoint[partition] = pc
+	}
+
+	if !slices.ContainsFunc(topic.mappings(), PartitionMapping.isUnknown) {
+		t.mappings = newMappingList(topic)
+	}
+	return t
+}
+
+// sorted returns a sorted copy of positions.
+func sorted(positions []uint64) []uint64 { return slices.Sorted(slices.Values(positions)) }
 
 // State returns the state and the partition of the record at a position. named is the partition that the record names, or -1.
 // The result's partition is -1 if none was chosen yet, or if the checkpoints do not show.
@@ -216,15 +232,16 @@ func (s *SavedView) State(topic string, named int32, key []byte, position uint64
 	default:
 		partition = t.mappings.at(position).picker.Partition(key, position)
 	}
-	m, known := t.checkpoint[partition]
-	_, rejected := slices.BinarySearch(m.Rejected, position)
-	_, kept := slices.BinarySearch(m.DeadLettered, position)
+
+	pc, known := t.checkpoint[partition]
+	_, rejected := slices.BinarySearch(pc.Rejected, position)
+	_, deadLettered := slices.BinarySearch(pc.DeadLettered, position)
 	switch {
 	case rejected:
 		return Rejected, partition
-	case kept || position < m.From:
+	case deadLettered || position < pc.From:
 		return Finished, partition
-	case known && m.Started():
+	case known && pc.Started():
 		return MaybeSent, partition
 	}
 	return Unsent, partition
@@ -233,16 +250,21 @@ func (s *SavedView) State(topic string, named int32, key []byte, position uint64
 // MarkDeadLettered records that the rejected records at the given positions, which are sorted, need no further handling. It reports
 // whether that changes the checkpoints.
 func (c *Checkpoint) MarkDeadLettered(positions []uint64) (changed bool) {
+	isStored := func(position uint64) bool {
+		_, found := slices.BinarySearch(positions, position)
+		return found
+	}
+
 	for _, topic := range c.Topics {
-		for number, p := range topic.ByPartition {
-			p.Rejected = slices.DeleteFunc(p.Rejected, func(position uint64) bool {
-				_, found := slices.BinarySearch(positions, position)
-				if found {
-					p.DeadLettered, changed = append(p.DeadLettered, position), true
+		for partition, pc := range topic.ByPartition {
+			for _, position := range pc.Rejected {
+				if isStored(position) {
+					pc.DeadLettered = append(pc.DeadLettered, position)
+					changed = true
 				}
-				return found
-			})
-			topic.ByPartition[number] = p
+			}
+			pc.Rejected = slices.DeleteFunc(pc.Rejected, isStored)
+			topic.ByPartition[partition] = pc
 		}
 	}
 	return changed

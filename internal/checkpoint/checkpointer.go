@@ -66,94 +66,110 @@ type Checkpointer struct {
 
 // NewCheckpointer continues the given checkpoints. save makes checkpoints durable; only one goroutine at a time calls it.
 func NewCheckpointer(checkpoint Checkpoint, save func(Checkpoint) error) *Checkpointer {
-	l := &Checkpointer{
-		save: save, previousSavedAt: checkpoint.At, ownTimestamps: checkpoint.OwnTimestamps, done: checkpoint.Done, stopped: make(chan struct{}), wake: make(chan struct{}, 1),
-		ended: make(chan struct{}), closing: make(chan struct{}),
+	cp := &Checkpointer{
+		save:            save,
+		previousSavedAt: checkpoint.At,
+		ownTimestamps:   checkpoint.OwnTimestamps,
+		done:            checkpoint.Done,
+		stopped:         make(chan struct{}),
+		wake:            make(chan struct{}, 1),
+		ended:           make(chan struct{}),
+		closing:         make(chan struct{}),
 	}
-	l.ctx, l.cancel = context.WithCancel(context.Background())
-	l.mu.topics, l.mu.awaitingDeadLetter = make(map[string]*Topic), make(map[uint64]bool)
-	l.mu.clusterID = checkpoint.ClusterID
-	for name, checkpoint := range checkpoint.Topics {
-		l.mu.topics[name] = l.newTopic(name, checkpoint)
+	cp.ctx, cp.cancel = context.WithCancel(context.Background())
+
+	cp.mu.clusterID = checkpoint.ClusterID
+	cp.mu.awaitingDeadLetter = make(map[uint64]bool)
+	cp.mu.topics = make(map[string]*Topic)
+	for name, topic := range checkpoint.Topics {
+		cp.mu.topics[name] = cp.newTopic(name, topic)
 	}
-	go l.run()
-	return l
+
+	go cp.run()
+	return cp
 }
 
 // SetCluster sets the cluster. It is called before the first Recover.
-func (l *Checkpointer) SetCluster(c Cluster) { l.cluster = c }
+func (cp *Checkpointer) SetCluster(c Cluster) { cp.cluster = c }
 
 // SetPartitioner sets the rule for the partitions of all records from a position on. Records before it keep the rule in the checkpoints. It is
 // called before the first Recover.
-func (l *Checkpointer) SetPartitioner(rule partitioner.SavedPartitioner, from uint64) {
-	l.rule, l.ruleFrom = rule, from
+func (cp *Checkpointer) SetPartitioner(rule partitioner.SavedPartitioner, from uint64) {
+	cp.rule = rule
+	cp.ruleFrom = from
 }
 
 // Topic returns the checkpoints of a topic.
-func (l *Checkpointer) Topic(name string) *Topic {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	t := l.mu.topics[name]
+func (cp *Checkpointer) Topic(name string) *Topic {
+	cp.mu.Lock()
+	defer cp.mu.Unlock()
+	t := cp.mu.topics[name]
 	if t == nil {
-		t = l.newTopic(name, TopicCheckpoint{})
-		l.mu.topics[name] = t
+		t = cp.newTopic(name, TopicCheckpoint{})
+		cp.mu.topics[name] = t
 	}
 	return t
 }
 
 // run saves the checkpoints whenever a caller waits for that, and otherwise at intervals.
-func (l *Checkpointer) run() {
-	defer close(l.ended)
+func (cp *Checkpointer) run() {
+	defer close(cp.ended)
+
 	pause := firstSaveInterval
 	ticker := time.NewTicker(pause)
 	defer ticker.Stop()
+
 	for {
 		select {
-		case <-l.wake:
+		case <-cp.wake:
 		case <-ticker.C:
 			if pause < saveInterval {
 				pause = min(2*pause, saveInterval)
 				ticker.Reset(pause)
 			}
-		case <-l.closing:
-			l.saveNow()
+		case <-cp.closing:
+			cp.saveNow()
 			return
 		}
-		l.saveNow()
+		cp.saveNow()
 	}
 }
 
 // saveNow saves changed checkpoints, then calls the waiting functions.
-func (l *Checkpointer) saveNow() {
-	l.mu.Lock()
-	if !l.mu.changed {
-		l.mu.Unlock()
+func (cp *Checkpointer) saveNow() {
+	cp.mu.Lock()
+	if !cp.mu.changed {
+		cp.mu.Unlock()
 		return
 	}
-	checkpoint, waiting := l.copyLocked(), l.mu.waiting
-	l.mu.changed, l.mu.waiting = false, nil
-	l.mu.Unlock()
-	if err := l.save(checkpoint); err != nil {
-		l.Stop(fmt.Errorf("the position in the input could not be saved: %w", err))
+	checkpoint := cp.copyLocked()
+	waiting := cp.mu.waiting
+	cp.mu.changed = false
+	cp.mu.waiting = nil
+	cp.mu.Unlock()
+
+	if err := cp.save(checkpoint); err != nil {
+		cp.Stop(fmt.Errorf("the position in the input could not be saved: %w", err))
 		return
 	}
-	l.markRejectionsSaved(&checkpoint)
+
+	cp.markRejectionsSaved(&checkpoint)
 	for _, done := range waiting {
 		done()
 	}
 }
 
-func (l *Checkpointer) markRejectionsSaved(saved *Checkpoint) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if len(l.mu.awaitingDeadLetter) == 0 {
+func (cp *Checkpointer) markRejectionsSaved(saved *Checkpoint) {
+	cp.mu.Lock()
+	defer cp.mu.Unlock()
+	if len(cp.mu.awaitingDeadLetter) == 0 {
 		return
 	}
 	for _, topic := range saved.Topics {
 		for _, partition := range topic.ByPartition {
 			for _, position := range partition.Rejected {
-				if _, waits := l.mu.awaitingDeadLetter[position]; waits {
-					l.mu.awaitingDeadLetter[position] = true
+				if _, waits := cp.mu.awaitingDeadLetter[position]; waits {
+					cp.mu.awaitingDeadLetter[position] = true
 				}
 			}
 		}
@@ -162,43 +178,64 @@ func (l *Checkpointer) markRejectionsSaved(saved *Checkpoint) {
 
 // SyncRejection is like Sync, but returns at once if the rejection of the record at a position is already saved. It must succeed before
 // the record is dead-lettered: otherwise the next process could send a record that is also a dead letter.
-func (l *Checkpointer) SyncRejection(position uint64) error {
-	l.mu.Lock()
-	saved := l.mu.awaitingDeadLetter[position]
-	l.mu.Unlock()
+func (cp *Checkpointer) SyncRejection(position uint64) error {
+	cp.mu.Lock()
+	saved := cp.mu.awaitingDeadLetter[position]
+	cp.mu.Unlock()
 	if saved {
 		return nil
 	}
-	return l.Sync()
+	return cp.Sync()
 }
 
 // Checkpoint returns the current checkpoints.
-func (l *Checkpointer) Checkpoint() Checkpoint {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.copyLocked()
+func (cp *Checkpointer) Checkpoint() Checkpoint {
+	cp.mu.Lock()
+	defer cp.mu.Unlock()
+	return cp.copyLocked()
 }
 
-func (l *Checkpointer) copyLocked() Checkpoint {
-	checkpoint := Checkpoint{Topics: make(map[string]TopicCheckpoint, len(l.mu.topics)), ClusterID: l.mu.clusterID, At: time.Now(), OwnTimestamps: l.ownTimestamps}
-	switch {
-	case l.ownTimestamps: // the next process reads the logs whatever the age of the checkpoints
-	case errors.Is(l.mu.err, idempotence.ErrLateRequests): // leaders remembered less than their logs have: the logs must be read
-		if checkpoint.At = checkpoint.At.Add(-2 * producerExpiryMin); !l.previousSavedAt.IsZero() && l.previousSavedAt.Before(checkpoint.At) {
-			checkpoint.At = l.previousSavedAt
-		}
-	case l.mayLagLogLocked() && !l.previousSavedAt.IsZero(): // the records that the earlier process sent are as old as before
-		checkpoint.At = l.previousSavedAt
+func (cp *Checkpointer) copyLocked() Checkpoint {
+	checkpoint := Checkpoint{
+		Topics:        make(map[string]TopicCheckpoint, len(cp.mu.topics)),
+		ClusterID:     cp.mu.clusterID,
+		At:            cp.timeToSaveLocked(),
+		OwnTimestamps: cp.ownTimestamps,
 	}
-	for name, t := range l.mu.topics {
+	for name, t := range cp.mu.topics {
 		checkpoint.Topics[name] = t.copyLocked()
 	}
 	return checkpoint
 }
 
+// timeToSaveLocked returns Checkpoint.At, by which the next process decides whether it can rely on the leaders' memory.
+func (cp *Checkpointer) timeToSaveLocked() time.Time {
+	now := time.Now()
+	hasPrevious := !cp.previousSavedAt.IsZero()
+
+	switch {
+	case cp.ownTimestamps:
+		// The next process reads the logs, whatever the age of the checkpoints.
+		return now
+
+	case errors.Is(cp.mu.err, idempotence.ErrLateRequests):
+		// Leaders remembered less than their logs have. Checkpoints that look old make the next process read the logs.
+		old := now.Add(-2 * producerExpiryMin)
+		if hasPrevious && cp.previousSavedAt.Before(old) {
+			return cp.previousSavedAt
+		}
+		return old
+
+	case hasPrevious && cp.mayLagLogLocked():
+		// The records that the earlier process sent are as old as before.
+		return cp.previousSavedAt
+	}
+	return now
+}
+
 // mayLagLogLocked reports whether a log may have records of an earlier process that the checkpoints do not cover yet.
-func (l *Checkpointer) mayLagLogLocked() bool {
-	for _, t := range l.mu.topics {
+func (cp *Checkpointer) mayLagLogLocked() bool {
+	for _, t := range cp.mu.topics {
 		if len(t.behind)+len(t.unconfirmed) > 0 {
 			return true
 		}
@@ -206,77 +243,80 @@ func (l *Checkpointer) mayLagLogLocked() bool {
 	return false
 }
 
-func (l *Checkpointer) wakeUp() {
+func (cp *Checkpointer) wakeUp() {
 	select {
-	case l.wake <- struct{}{}:
+	case cp.wake <- struct{}{}:
 	default:
 	}
 }
 
 // Sync blocks until the current checkpoints are durable, or until recording ends.
-func (l *Checkpointer) Sync() error {
+func (cp *Checkpointer) Sync() error {
 	done := make(chan struct{})
-	l.mu.Lock()
-	l.mu.changed = true
-	l.mu.waiting = append(l.mu.waiting, func() { close(done) })
-	l.wakeUp()
-	l.mu.Unlock()
+
+	cp.mu.Lock()
+	cp.mu.changed = true
+	cp.mu.waiting = append(cp.mu.waiting, func() { close(done) })
+	cp.wakeUp()
+	cp.mu.Unlock()
+
 	select {
 	case <-done:
 		return nil
-	case <-l.stopped:
-		return l.Err()
-	case <-l.ended:
+	case <-cp.stopped:
+		return cp.Err()
+	case <-cp.ended:
 		return errClosed
 	}
 }
 
 // SaveSoon has the checkpoints saved at the next interval, even if they have not changed.
-func (l *Checkpointer) SaveSoon() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.mu.changed = true
+func (cp *Checkpointer) SaveSoon() {
+	cp.mu.Lock()
+	defer cp.mu.Unlock()
+	cp.mu.changed = true
 }
 
 // FenceEarlierProcess records that the earlier process may have sent records that the source lacks. The source has no record of that process
 // from position before on. FenceEarlierProcess is called before the first Recover.
-func (l *Checkpointer) FenceEarlierProcess(before uint64) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for _, t := range l.mu.topics {
-		for partition, m := range t.checkpoint.ByPartition {
-			if m.HasSequences() && !m.Closed && m.From < before {
-				m.Fence = fenceWanted
-				t.checkpoint.ByPartition[partition] = m
+func (cp *Checkpointer) FenceEarlierProcess(before uint64) {
+	cp.mu.Lock()
+	defer cp.mu.Unlock()
+
+	for _, t := range cp.mu.topics {
+		for partition, pc := range t.checkpoint.ByPartition {
+			if pc.isOpen() && pc.From < before {
+				pc.Fence = fenceWanted
+				t.checkpoint.ByPartition[partition] = pc
 			}
 		}
 	}
-	l.mu.changed = true
+	cp.mu.changed = true
 }
 
 // MarkDeadLettered records that a rejected record needs no further handling.
-func (l *Checkpointer) MarkDeadLettered(position uint64) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	delete(l.mu.awaitingDeadLetter, position)
-	l.mu.changed = true
+func (cp *Checkpointer) MarkDeadLettered(position uint64) {
+	cp.mu.Lock()
+	defer cp.mu.Unlock()
+	delete(cp.mu.awaitingDeadLetter, position)
+	cp.mu.changed = true
 }
 
 // UnstoredRejections returns the number of rejected records that are not dead-lettered yet.
-func (l *Checkpointer) UnstoredRejections() int64 {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return int64(len(l.mu.awaitingDeadLetter))
+func (cp *Checkpointer) UnstoredRejections() int64 {
+	cp.mu.Lock()
+	defer cp.mu.Unlock()
+	return int64(len(cp.mu.awaitingDeadLetter))
 }
 
 // StopOnRejection makes recording end with [ErrRejected] when a leader rejects a record permanently. The partition's next records are
 // not written then: they would need new sequences, and a checkpoint for these must be saved first. StopOnRejection is called before the
 // producer opens.
-func (l *Checkpointer) StopOnRejection() { l.stopOnRejection = true }
+func (cp *Checkpointer) StopOnRejection() { cp.stopOnRejection = true }
 
 // StopOnRejectionIf makes recording end with a *[RejectedError] if a leader rejects a record and stops returns true for the reason. The
 // record stays unfinished, so that the next run sends it again. StopOnRejectionIf is called before the producer opens. stops must not block.
-func (l *Checkpointer) StopOnRejectionIf(stops func(rejection error) bool) { l.stopsAt = stops }
+func (cp *Checkpointer) StopOnRejectionIf(stops func(rejection error) bool) { cp.stopsAt = stops }
 
 // RejectedError is why recording ended at a record: see [Checkpointer.StopOnRejectionIf].
 type RejectedError struct {
@@ -293,10 +333,10 @@ func (e *RejectedError) Unwrap() error { return e.Err }
 
 // MarkFinished records that every record that was handed over has its outcome, and that no other will follow. The next process then
 // knows that nothing was in flight, whatever the logs and their leaders have lost by then.
-func (l *Checkpointer) MarkFinished() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for _, t := range l.mu.topics {
+func (cp *Checkpointer) MarkFinished() {
+	cp.mu.Lock()
+	defer cp.mu.Unlock()
+	for _, t := range cp.mu.topics {
 		for partition := range t.checkpoint.ByPartition {
 			if t.begun[partition] {
 				t.markPartitionClosedLocked(partition)
@@ -306,51 +346,55 @@ func (l *Checkpointer) MarkFinished() {
 }
 
 // Stop ends recording. Records that have no outcome yet are left to the next run.
-func (l *Checkpointer) Stop(err error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.stopLocked(err)
+func (cp *Checkpointer) Stop(err error) {
+	cp.mu.Lock()
+	defer cp.mu.Unlock()
+	cp.stopLocked(err)
 }
 
-func (l *Checkpointer) stopLocked(err error) {
-	if l.mu.err != nil {
+func (cp *Checkpointer) stopLocked(err error) {
+	if cp.mu.err != nil {
 		return
 	}
-	l.mu.err = err
-	l.mu.changed = l.mu.changed || errors.Is(err, idempotence.ErrLateRequests) // see copyLocked
-	close(l.stopped)
-	l.cancel()
-	for _, notify := range l.mu.onStop {
+
+	cp.mu.err = err
+	if errors.Is(err, idempotence.ErrLateRequests) {
+		cp.mu.changed = true // see timeToSaveLocked
+	}
+
+	close(cp.stopped)
+	cp.cancel()
+	for _, notify := range cp.mu.onStop {
 		notify(err)
 	}
 }
 
 // OnStop registers a function that is called when recording ends, or at once if it has ended. The function must not block.
-func (l *Checkpointer) OnStop(notify func(error)) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.mu.err != nil {
-		notify(l.mu.err)
+func (cp *Checkpointer) OnStop(notify func(error)) {
+	cp.mu.Lock()
+	defer cp.mu.Unlock()
+	if cp.mu.err != nil {
+		notify(cp.mu.err)
 		return
 	}
-	l.mu.onStop = append(l.mu.onStop, notify)
+	cp.mu.onStop = append(cp.mu.onStop, notify)
 }
 
 // Err returns why recording ended, or nil.
-func (l *Checkpointer) Err() error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.mu.err
+func (cp *Checkpointer) Err() error {
+	cp.mu.Lock()
+	defer cp.mu.Unlock()
+	return cp.mu.err
 }
 
 // Close saves the last checkpoints. The producer must be closed by then. Further calls do nothing.
-func (l *Checkpointer) Close() {
-	l.closeOnce.Do(func() {
-		l.cancel()
-		l.confirming.Wait()
-		close(l.closing)
+func (cp *Checkpointer) Close() {
+	cp.closeOnce.Do(func() {
+		cp.cancel()
+		cp.confirming.Wait()
+		close(cp.closing)
 	})
-	<-l.ended
+	<-cp.ended
 }
 
 // OpenProducer is set by the root package, for package resumable. It has no type here, because the root imports this package.

@@ -24,42 +24,60 @@ type unconfirmedAcks struct {
 
 // queueReadBackLocked has a batch read back.
 func (t *Topic) queueReadBackLocked(partition int32, ack Ack) {
-	l := t.checkpointer
+	cp := t.checkpointer
+
 	if t.unconfirmed[partition] == nil {
 		t.unconfirmed[partition] = new(unconfirmedAcks)
 	}
 	u := t.unconfirmed[partition]
 	u.acks = append(u.acks, ack)
-	if l.mu.unconfirmed == 0 {
-		l.mu.confirmed = make(chan struct{})
+
+	if cp.mu.unconfirmed == 0 {
+		cp.mu.confirmed = make(chan struct{})
 	}
-	l.mu.unconfirmed += int64(ack.Count)
-	if !t.reading && l.ctx.Err() == nil {
+	cp.mu.unconfirmed += int64(ack.Count)
+
+	if !t.reading && cp.ctx.Err() == nil {
 		t.reading = true
-		l.confirming.Go(t.readBackLoop)
+		cp.confirming.Go(t.readBackLoop)
 	}
 }
 
 // readBackLoop confirms batches until none is left, or recording ends.
 func (t *Topic) readBackLoop() {
-	l := t.checkpointer
+	cp := t.checkpointer
 	for {
 		id, queries := t.nextReadBackQueries()
 		if len(queries) == 0 {
 			return
 		}
-		evidence, err := l.cluster.QueryLeaders(l.ctx, t.name, id, queries)
-		if l.ctx.Err() != nil {
+
+		evidence, err := cp.cluster.QueryLeaders(cp.ctx, t.name, id, queries)
+		if cp.ctx.Err() != nil {
 			return
 		}
-		l.mu.Lock()
-		for i := 0; i < len(queries) && err == nil && l.mu.err == nil; i++ {
-			err = t.confirmByChecksumsLocked(&queries[i], &evidence[i])
-		}
 		if err != nil {
-			l.stopLocked(err)
+			cp.Stop(err)
+			continue
 		}
-		l.mu.Unlock()
+
+		t.confirm(queries, evidence)
+	}
+}
+
+// confirm applies the evidence for each query. It ends the recording at the first batch that the log lacks.
+func (t *Topic) confirm(queries []idempotence.StateQuery, evidence []idempotence.LeaderState) {
+	cp := t.checkpointer
+	cp.mu.Lock()
+	defer cp.mu.Unlock()
+
+	for i := range queries {
+		if cp.mu.err != nil {
+			return
+		}
+		if err := t.confirmByChecksumsLocked(&queries[i], &evidence[i]); err != nil {
+			cp.stopLocked(err)
+		}
 	}
 }
 
@@ -67,48 +85,75 @@ func (t *Topic) readBackLoop() {
 func (t *Topic) nextReadBackQueries() (id TopicID, queries []idempotence.StateQuery) {
 	t.checkpointer.mu.Lock()
 	defer t.checkpointer.mu.Unlock()
-	if t.reading = len(t.unconfirmed) > 0 && t.checkpointer.mu.err == nil; !t.reading {
+
+	t.reading = len(t.unconfirmed) > 0 && t.checkpointer.mu.err == nil
+	if !t.reading {
 		return id, nil
 	}
+
 	for _, partition := range slices.Sorted(maps.Keys(t.unconfirmed)) {
-		m, acks := t.checkpoint.ByPartition[partition], t.unconfirmed[partition].acks
-		first, last := acks[0], acks[len(acks)-1]
-		q := idempotence.StateQuery{
-			Partition: partition, ID: idempotence.ProducerID{ID: m.ProducerID, Epoch: first.Epoch}, Acked: first.Sequence - 1,
-			AckedOffset: m.Offset, AckedBy: m.OffsetBy, Locate: true, Checksums: int(max(last.Sequence+last.Count-first.Sequence, first.Count)),
-		}
-		if first.Offset >= 0 {
-			q.AckedOffset, q.AckedBy = first.Offset, m.ProducerID
-		}
-		queries = append(queries, q)
+		pc := t.checkpoint.ByPartition[partition]
+		queries = append(queries, pc.readBackQuery(partition, t.unconfirmed[partition].acks))
 	}
 	return t.checkpoint.ID, queries
 }
 
+// readBackQuery returns the query for the checksums of acknowledged batches.
+func (pc *PartitionCheckpoint) readBackQuery(partition int32, acks []Ack) idempotence.StateQuery {
+	first := acks[0]
+	last := acks[len(acks)-1]
+	records := max(last.Sequence+last.Count-first.Sequence, first.Count)
+
+	q := idempotence.StateQuery{
+		Partition:   partition,
+		ID:          idempotence.ProducerID{ID: pc.ProducerID, Epoch: first.Epoch},
+		Acked:       first.Sequence - 1,
+		AckedOffset: pc.Offset,
+		AckedBy:     pc.OffsetBy,
+		Locate:      true,
+		Checksums:   int(records),
+	}
+	if first.Offset >= 0 {
+		q.AckedOffset = first.Offset
+		q.AckedBy = pc.ProducerID
+	}
+	return q
+}
+
 // confirmByChecksumsLocked moves a partition's checkpoint past the batches that a query covers, as long as the log has their records.
 func (t *Topic) confirmByChecksumsLocked(q *idempotence.StateQuery, e *idempotence.LeaderState) error {
-	l, u := t.checkpointer, t.unconfirmed[q.Partition]
+	cp := t.checkpointer
 	_, inherited := t.inherited[q.Partition]
 	if e.Denied && inherited {
 		return fmt.Errorf("partition %d of topic %s: %w", q.Partition, t.name, e.Cause)
 	}
+
+	u := t.unconfirmed[q.Partition]
 	for len(u.acks) > 0 {
 		ack := u.acks[0]
 		if ack.Checksums != nil {
 			from := int(ack.Sequence - (q.Acked + 1))
-			if from < 0 || from+int(ack.Count) > q.Checksums { // it is left to the next query
-				return nil
+			covered := from >= 0 && from+int(ack.Count) <= q.Checksums
+			if !covered {
+				return nil // it is left to the next query
 			}
-			if !checksumsMatch(e.Checksums[min(from, len(e.Checksums)):], ack.Checksums, inherited) {
+
+			logged := e.Checksums[min(from, len(e.Checksums)):]
+			if !checksumsMatch(logged, ack.Checksums, inherited) {
 				return fmt.Errorf("partition %d of topic %s: %w", q.Partition, t.name, ErrUnconfirmed)
 			}
 		}
+
 		t.recordAckLocked(q.Partition, ack)
-		u.acks[0], u.acks = Ack{}, u.acks[1:]
-		if l.mu.unconfirmed -= int64(ack.Count); l.mu.unconfirmed == 0 {
-			close(l.mu.confirmed)
+		u.acks[0] = Ack{} // frees its checksums
+		u.acks = u.acks[1:]
+
+		cp.mu.unconfirmed -= int64(ack.Count)
+		if cp.mu.unconfirmed == 0 {
+			close(cp.mu.confirmed)
 		}
 	}
+
 	delete(t.unconfirmed, q.Partition)
 	if u.onConfirmed != nil {
 		u.onConfirmed()
@@ -120,7 +165,11 @@ func (t *Topic) confirmByChecksumsLocked(q *idempotence.StateQuery, e *idempoten
 // cannot be read counts as equal: nothing suggests that another process has this id.
 func checksumsMatch(logged, sent []uint64, inherited bool) bool {
 	for i, checksum := range sent {
-		if missing := i >= len(logged) || logged[i] == 0; missing && inherited || !missing && logged[i] != checksum {
+		readable := i < len(logged) && logged[i] != 0
+		if readable && logged[i] != checksum {
+			return false
+		}
+		if !readable && inherited {
 			return false
 		}
 	}
@@ -128,25 +177,27 @@ func checksumsMatch(logged, sent []uint64, inherited bool) bool {
 }
 
 // UnconfirmedRecords returns the number of acknowledged records that were not read back yet.
-func (l *Checkpointer) UnconfirmedRecords() int64 {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.mu.unconfirmed
+func (cp *Checkpointer) UnconfirmedRecords() int64 {
+	cp.mu.Lock()
+	defer cp.mu.Unlock()
+	return cp.mu.unconfirmed
 }
 
 // WaitConfirmed waits until all acknowledgements so far have moved their checkpoints.
-func (l *Checkpointer) WaitConfirmed(ctx context.Context) error {
-	l.mu.Lock()
-	none, confirmed := l.mu.unconfirmed == 0, l.mu.confirmed
-	l.mu.Unlock()
-	if none {
+func (cp *Checkpointer) WaitConfirmed(ctx context.Context) error {
+	cp.mu.Lock()
+	unconfirmed := cp.mu.unconfirmed
+	confirmed := cp.mu.confirmed
+	cp.mu.Unlock()
+
+	if unconfirmed == 0 {
 		return nil
 	}
 	select {
 	case <-confirmed:
 		return nil
-	case <-l.stopped:
-		return l.Err()
+	case <-cp.stopped:
+		return cp.Err()
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}

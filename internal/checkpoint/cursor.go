@@ -25,12 +25,17 @@ type Cursor struct {
 
 func (t *Topic) newCursor(checkpoint TopicCheckpoint, found map[int32]logProgress) *Cursor {
 	c := &Cursor{
-		topic: t, id: checkpoint.ID, mappings: newMappingList(&checkpoint),
-		first: make([]partitionCursor, checkpoint.Partitions), others: make(map[int32]*partitionCursor),
+		topic:    t,
+		id:       checkpoint.ID,
+		mappings: newMappingList(&checkpoint),
+		first:    make([]partitionCursor, checkpoint.Partitions),
+		others:   make(map[int32]*partitionCursor),
 	}
-	for partition, m := range checkpoint.ByPartition {
-		*c.cursorFor(partition) = newPartitionCursor(m, found[partition])
-		if c.last = max(c.last, m.From); c.NeedsRecordContents(partition) {
+
+	for partition, pc := range checkpoint.ByPartition {
+		*c.cursorFor(partition) = newPartitionCursor(pc, found[partition])
+		c.last = max(c.last, pc.From)
+		if c.NeedsRecordContents(partition) {
 			c.behind++
 		}
 	}
@@ -81,9 +86,10 @@ func (c *Cursor) RecoveredPartitionCount() int32 { return c.recoveredPartitions 
 
 // UsePartitions spreads the records from a position on over count partitions. The change is durable once the checkpointer was synced.
 func (c *Cursor) UsePartitions(from uint64, count int32) {
-	next := c.mappings[len(c.mappings)-1].PartitionMapping
-	next.From, next.Partitions = from, count
+	latest := c.mappings[len(c.mappings)-1]
+	next := PartitionMapping{From: from, Partitions: count, Rule: latest.Rule}
 	c.mappings = append(c.mappings, newMapping(next))
+
 	c.topic.checkpointer.mu.Lock()
 	defer c.topic.checkpointer.mu.Unlock()
 	c.topic.addMappingLocked(next)
@@ -131,14 +137,23 @@ func (c *Cursor) SendsAllRemaining(partition int32, position uint64) bool {
 func (c *Cursor) Decide(partition int32, r *Record, drain func() bool, resend func(*InDoubtError) bool) (action Action, extra int) {
 	for {
 		action, doubt := c.advance(partition, r)
-		switch {
-		case action == Renew && drain():
-			unmatched, done := c.renew(partition, r)
-			if extra += unmatched; !done {
+		switch action {
+		case Renew:
+			if !drain() {
 				return Renew, extra
 			}
-		case action == Stop && resend(doubt):
+			unmatched, done := c.renew(partition, r)
+			extra += unmatched
+			if !done {
+				return Renew, extra
+			}
+
+		case Stop:
+			if !resend(doubt) {
+				return Stop, extra
+			}
 			c.switchToOwnProducerID(partition, 0)
+
 		default:
 			return action, extra
 		}
@@ -149,22 +164,30 @@ func (c *Cursor) Decide(partition int32, r *Record, drain func() bool, resend fu
 func (c *Cursor) advance(partition int32, r *Record) (Action, *InDoubtError) {
 	p := c.cursorFor(partition)
 	if !p.known {
-		p.known, p.from = true, r.Position
+		p.known = true
+		p.from = r.Position
 		c.topic.recordFirstPosition(partition, r.Position)
 	}
-	vanished, logged := 0, len(p.logged)
+
+	logged := len(p.logged)
+	vanished := 0
 	if logged > 0 && c.Vanished != nil && r.Position > p.from {
 		vanished = c.Vanished(p.from, r.Position)
 	}
+
 	action, why := p.advance(r, vanished)
+
 	if len(p.logged) < logged {
-		c.topic.advanceToLogProgress(partition, p.next, p.from, p.logged == nil && p.unseen == nil)
+		atEndOfLog := p.logged == nil && p.unseen == nil
+		c.topic.advanceToLogProgress(partition, p.next, p.from, atEndOfLog)
 		if p.logged == nil {
 			c.behind--
 		}
 	}
+
 	if action == Stop {
-		return Stop, &InDoubtError{Topic: c.topic.name, ID: c.id, Partitions: []InDoubtPartition{{partition, r.Position, why}}}
+		doubt := InDoubtPartition{Partition: partition, From: r.Position, Err: why}
+		return Stop, &InDoubtError{Topic: c.topic.name, ID: c.id, Partitions: []InDoubtPartition{doubt}}
 	}
 	return action, nil
 }
@@ -172,17 +195,26 @@ func (c *Cursor) advance(partition int32, r *Record) (Action, *InDoubtError) {
 // renew gives the partition's records from r on new sequences, as advance has demanded. No record of the partition may be open.
 // done is false while acknowledged records are read back.
 func (c *Cursor) renew(partition int32, r *Record) (extra int, done bool) {
-	p, t := c.cursorFor(partition), c.topic
+	p := c.cursorFor(partition)
+	t := c.topic
+
 	t.checkpointer.mu.Lock()
-	fence, unconfirmed := t.checkpoint.ByPartition[partition].Fence, t.unconfirmed[partition] != nil
+	fence := t.checkpoint.ByPartition[partition].Fence
+	unconfirmed := t.unconfirmed[partition] != nil
 	t.checkpointer.mu.Unlock()
-	switch {
-	case unconfirmed:
+
+	if unconfirmed {
 		return 0, false
-	case r.New && p.inherited && (fence == noFence || p.unseen == errStaleCheckpoint): // a later epoch is a fence too
+	}
+
+	// A later epoch in the log is a fence too.
+	needsFence := fence != noFence && p.unseen != errStaleCheckpoint
+	if r.New && p.inherited && !needsFence {
 		return c.switchToOwnProducerID(partition, r.Position), true
 	}
-	c.renewSequences(partition, r.Position, false) // only the next epoch makes the broker reject requests that are still in flight
+
+	// Only the next epoch makes the broker reject requests that are still in flight.
+	c.renewSequences(partition, r.Position, false)
 	return 0, true
 }
 
@@ -193,9 +225,11 @@ func (c *Cursor) switchToOwnProducerID(partition int32, position uint64) (unmatc
 }
 
 func (c *Cursor) renewSequences(partition int32, position uint64, own bool) (unmatched int) {
-	if unmatched = c.cursorFor(partition).markSequencesRenewed(position); unmatched > 0 {
+	unmatched = c.cursorFor(partition).markSequencesRenewed(position)
+	if unmatched > 0 {
 		c.behind--
 	}
+
 	c.topic.checkpointer.cluster.RenewSequences(c.topic.name, c.id, partition, own)
 	return unmatched
 }
@@ -206,12 +240,13 @@ func (c *Cursor) MarkNothingSent() {
 	t := c.topic
 	for partition, p := range c.checkpointedPartitions() {
 		t.checkpointer.mu.Lock()
-		leaves := p.inherited && t.checkpoint.ByPartition[partition].Fence == noFence
-		if leaves {
+		leavesInheritedID := p.inherited && t.checkpoint.ByPartition[partition].Fence == noFence
+		if leavesInheritedID {
 			t.markPartitionClosedLocked(partition)
 		}
 		t.checkpointer.mu.Unlock()
-		if leaves {
+
+		if leavesInheritedID {
 			c.switchToOwnProducerID(partition, 0)
 		}
 	}
@@ -220,29 +255,37 @@ func (c *Cursor) MarkNothingSent() {
 // MarkSourceGap makes the records after a position begin new sequences, because the source may have dropped a record there that had a
 // sequence: see PartitionCheckpoint.Gap. inFlight is set if the log may still accept that record itself.
 func (c *Cursor) MarkSourceGap(partition int32, position uint64, inFlight bool) {
-	p, t := c.cursorFor(partition), c.topic
-	if p.gap = position; inFlight && p.inherited {
-		t.checkpointer.mu.Lock()
-		defer t.checkpointer.mu.Unlock()
-		t.fenceInheritedIDLocked(partition)
+	p := c.cursorFor(partition)
+	p.gap = position
+	if !inFlight || !p.inherited {
+		return
 	}
+
+	c.topic.checkpointer.mu.Lock()
+	defer c.topic.checkpointer.mu.Unlock()
+	c.topic.fenceInheritedIDLocked(partition)
 }
 
 // MarkRejected records that this process does not send the record at a position. If the record is too large here, an earlier process
 // with a higher limit may still have it in flight. Then no other record of the partition may be open or unconfirmed: until that
 // is so, MarkRejected returns false and must be called again.
 func (c *Cursor) MarkRejected(partition int32, position uint64, tooLarge, othersOpen bool) (done bool) {
-	t, inFlight := c.topic, tooLarge && c.cursorFor(partition).inherited
+	t := c.topic
+	mayBeInFlight := tooLarge && c.cursorFor(partition).inherited
+
 	t.checkpointer.mu.Lock()
-	if inFlight && (othersOpen || t.unconfirmed[partition] != nil) {
+	othersUnsettled := othersOpen || t.unconfirmed[partition] != nil
+	if mayBeInFlight && othersUnsettled {
 		t.checkpointer.mu.Unlock()
 		return false
 	}
-	if t.markRejectedLocked(partition, position) && inFlight {
+	recorded := t.markRejectedLocked(partition, position)
+	if recorded && mayBeInFlight {
 		t.skipEpochLocked(partition, position)
 	}
 	t.checkpointer.mu.Unlock()
-	if inFlight {
+
+	if mayBeInFlight {
 		c.renewSequences(partition, position, false)
 	}
 	return true

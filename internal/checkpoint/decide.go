@@ -53,13 +53,19 @@ type partitionCursor struct {
 	renewedAt uint64 // the last position for which the sequences were renewed
 }
 
-func newPartitionCursor(m PartitionCheckpoint, p logProgress) partitionCursor {
+func newPartitionCursor(pc PartitionCheckpoint, p logProgress) partitionCursor {
 	c := partitionCursor{
-		known: true, from: m.From, rejected: slices.Sorted(slices.Values(m.Rejected)), deadLettered: slices.Sorted(slices.Values(m.DeadLettered)),
-		logged: p.logged, next: m.Next, unseen: p.unseen, inherited: m.HasSequences() && !m.Closed,
+		known:        true,
+		from:         pc.From,
+		rejected:     sorted(pc.Rejected),
+		deadLettered: sorted(pc.DeadLettered),
+		logged:       p.logged,
+		next:         pc.Next,
+		unseen:       p.unseen,
+		inherited:    pc.isOpen(),
 	}
 	if c.inherited {
-		c.gap = m.Gap
+		c.gap = pc.Gap
 	}
 	return c
 }
@@ -78,6 +84,7 @@ func (c *partitionCursor) advance(r *Record, vanished int) (Action, error) {
 	case r.New && c.inherited && c.renewedAt != r.Position:
 		return Renew, nil
 	}
+
 	if len(c.logged) > 0 {
 		at, err := findInLog(c.logged, r, vanished)
 		if err != nil {
@@ -90,6 +97,7 @@ func (c *partitionCursor) advance(r *Record, vanished int) (Action, error) {
 		}
 		c.consumeLogRecords(at)
 	}
+
 	if c.unseen != nil {
 		return Stop, c.unseen
 	}
@@ -101,8 +109,13 @@ func (c *partitionCursor) advance(r *Record, vanished int) (Action, error) {
 func findInLog(logged []uint64, r *Record, vanished int) (int, error) {
 	checksum := idempotence.Checksum(r.Key, r.Value, r.Headers)
 	equal := func(sum uint64) bool {
-		return sum == checksum || r.AnyHeaders && sum != 0 && (sum^checksum)&^idempotence.HeaderBits == 0
+		if sum == checksum {
+			return true
+		}
+		onlyHeadersDiffer := sum != 0 && (sum^checksum)&^idempotence.HeaderBits == 0
+		return r.AnyHeaders && onlyHeadersDiffer
 	}
+
 	places := logged[:min(vanished, len(logged)-1)+1]
 	at := slices.IndexFunc(places, equal)
 	switch {
@@ -120,7 +133,8 @@ func findInLog(logged []uint64, r *Record, vanished int) (int, error) {
 
 func (c *partitionCursor) consumeLogRecords(records int) {
 	c.next = idempotence.AddSequence(c.next, int32(records))
-	if c.logged = c.logged[records:]; len(c.logged) == 0 {
+	c.logged = c.logged[records:]
+	if len(c.logged) == 0 {
 		c.logged = nil
 	}
 }
@@ -129,13 +143,18 @@ func (c *partitionCursor) consumeLogRecords(records int) {
 // them. It returns the number of those.
 func (c *partitionCursor) markSequencesRenewed(position uint64) (unmatched int) {
 	unmatched = len(c.logged)
-	c.logged, c.unseen, c.gap, c.renewedAt = nil, nil, 0, position
+	c.logged = nil
+	c.unseen = nil
+	c.gap = 0
+	c.renewedAt = position
 	return unmatched
 }
 
 // sendsAllRemaining reports whether advance returns Send for all records from a position on.
 func (c *partitionCursor) sendsAllRemaining(position uint64) bool {
-	return c.known && position >= c.from && !c.inherited && c.gap == 0 && len(c.rejected)+len(c.deadLettered) == 0
+	pastCheckpoint := c.known && position >= c.from
+	hasRejections := c.gap != 0 || len(c.rejected)+len(c.deadLettered) > 0
+	return pastCheckpoint && !c.inherited && !hasRejections
 }
 
 // seekPosition reports whether a position is among positions, which are sorted. It removes those before it, because the positions of

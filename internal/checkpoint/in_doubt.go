@@ -44,6 +44,7 @@ func (e *InDoubtError) Error() string {
 	if e.Cluster != nil {
 		return e.Cluster.Error()
 	}
+
 	var causes []string
 	partitions := make(map[string][]string)
 	for _, d := range e.Partitions {
@@ -53,10 +54,13 @@ func (e *InDoubtError) Error() string {
 		}
 		partitions[cause] = append(partitions[cause], fmt.Sprint(d.Partition))
 	}
-	for i, cause := range causes {
-		causes[i] = fmt.Sprintf("partition %s of topic %s: %s", strings.Join(partitions[cause], ", "), e.Topic, cause)
+
+	var sentences []string
+	for _, cause := range causes {
+		numbers := strings.Join(partitions[cause], ", ")
+		sentences = append(sentences, fmt.Sprintf("partition %s of topic %s: %s", numbers, e.Topic, cause))
 	}
-	return strings.Join(causes, "; ")
+	return strings.Join(sentences, "; ")
 }
 
 // PartitionNumbers returns the partitions.
@@ -81,13 +85,13 @@ func (e *InDoubtError) Unwrap() []error {
 
 // fewerPartitionsError returns the error for a topic that was recreated with fewer partitions than its records are spread over. done is
 // Checkpoint.Done.
-func (m *TopicCheckpoint) fewerPartitionsError(topic string, id TopicID, partitions int32, done uint64) error {
-	err := fmt.Errorf("%v; and it now has %d partitions instead of %d", idempotence.ErrRecreated, partitions, m.maxPartitionCount())
+func (tc *TopicCheckpoint) fewerPartitionsError(topic string, id TopicID, partitions int32, done uint64) error {
+	err := fmt.Errorf("%v; and it now has %d partitions instead of %d", idempotence.ErrRecreated, partitions, tc.maxPartitionCount())
 	if done == 0 {
 		return err
 	}
 	doubt := &InDoubtError{Topic: topic, ID: id, Fewer: partitions, RemapFrom: done}
-	for _, partition := range slices.Sorted(maps.Keys(m.ByPartition)) {
+	for _, partition := range slices.Sorted(maps.Keys(tc.ByPartition)) {
 		doubt.Partitions = append(doubt.Partitions, InDoubtPartition{partition, done, err})
 	}
 	return doubt
@@ -118,55 +122,59 @@ func (e *OtherClusterError) Error() string {
 
 // CheckCluster returns an *[OtherClusterError] if the brokers are not those of the checkpoints. Checkpoints that do not name their
 // cluster learn it.
-func (l *Checkpointer) CheckCluster(ctx context.Context) error {
-	id, err := l.checkCluster(ctx)
-	if err == nil {
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		l.learnClusterLocked(id)
+func (cp *Checkpointer) CheckCluster(ctx context.Context) error {
+	id, err := cp.checkCluster(ctx)
+	if err != nil {
+		return err
 	}
-	return err
+
+	cp.mu.Lock()
+	defer cp.mu.Unlock()
+	cp.learnClusterLocked(id)
+	return nil
 }
 
 // checkCluster returns the cluster id to save, or an *[OtherClusterError]. It creates no topic.
-func (l *Checkpointer) checkCluster(ctx context.Context) (id string, err error) {
-	now, err := l.cluster.ID(ctx)
+func (cp *Checkpointer) checkCluster(ctx context.Context) (id string, err error) {
+	now, err := cp.cluster.ID(ctx)
 	if err != nil {
 		return "", err
 	}
-	l.mu.Lock()
-	saved := l.mu.clusterID
-	l.mu.Unlock()
-	switch {
-	case saved == now:
+
+	cp.mu.Lock()
+	saved := cp.mu.clusterID
+	cp.mu.Unlock()
+
+	if saved == now {
 		return now, nil
-	case saved == "", saved == sharedEmbeddedID && strings.HasPrefix(now, sharedEmbeddedID):
-		return l.recognizeTopics(ctx, now)
 	}
-	return "", &OtherClusterError{saved, now}
+	namesAnyEmbeddedBroker := saved == sharedEmbeddedID && strings.HasPrefix(now, sharedEmbeddedID)
+	if saved == "" || namesAnyEmbeddedBroker {
+		return cp.recognizeTopics(ctx, now)
+	}
+	return "", &OtherClusterError{Saved: saved, Now: now}
 }
 
 // recognizeTopics is checkCluster for checkpoints that do not name their cluster. Topic ids are random, so one that is the same is
 // proof. If this client may see none of the topics, there is no id to save.
-func (l *Checkpointer) recognizeTopics(ctx context.Context, now string) (id string, err error) {
-	topics := l.Checkpoint().Topics
+func (cp *Checkpointer) recognizeTopics(ctx context.Context, now string) (id string, err error) {
+	topics := cp.Checkpoint().Topics
 	maps.DeleteFunc(topics, func(_ string, topic TopicCheckpoint) bool {
 		return topic.ID == TopicID{} || len(topic.ByPartition) == 0
 	})
 	if len(topics) == 0 {
 		return now, nil
 	}
+
 	names := slices.Sorted(maps.Keys(topics))
-	ids, missing, err := l.cluster.TopicIDs(ctx, names)
-	for ; err != nil; ids, missing, err = l.cluster.TopicIDs(ctx, names) {
-		select {
-		case <-time.After(time.Second):
-		case <-ctx.Done():
-			return "", err
-		}
+	ids, missing, err := cp.awaitTopicIDs(ctx, names)
+	if err != nil {
+		return "", err
 	}
+
+	hasSameID := func(name string) bool { return ids[name] == topics[name].ID }
 	switch {
-	case slices.ContainsFunc(names, func(name string) bool { return ids[name] == topics[name].ID }):
+	case slices.ContainsFunc(names, hasSameID):
 		return now, nil
 	case len(ids)+len(missing) == 0:
 		return "", nil
@@ -174,10 +182,27 @@ func (l *Checkpointer) recognizeTopics(ctx context.Context, now string) (id stri
 	return "", &OtherClusterError{Now: now}
 }
 
+// awaitTopicIDs repeats Cluster.TopicIDs until it succeeds, or ctx ends.
+func (cp *Checkpointer) awaitTopicIDs(ctx context.Context, names []string) (ids map[string]TopicID, missing map[string]bool, err error) {
+	for {
+		ids, missing, err = cp.cluster.TopicIDs(ctx, names)
+		if err == nil {
+			return ids, missing, nil
+		}
+
+		select {
+		case <-time.After(time.Second):
+		case <-ctx.Done():
+			return nil, nil, err
+		}
+	}
+}
+
 // learnClusterLocked records a result of checkCluster.
-func (l *Checkpointer) learnClusterLocked(id string) {
-	if id != "" && id != l.mu.clusterID {
-		l.mu.clusterID, l.mu.changed = id, true
+func (cp *Checkpointer) learnClusterLocked(id string) {
+	if id != "" && id != cp.mu.clusterID {
+		cp.mu.clusterID = id
+		cp.mu.changed = true
 	}
 }
 
@@ -188,12 +213,14 @@ func (t *Topic) checkCluster(ctx context.Context) (id string, err error) {
 	if !ok {
 		return id, err
 	}
+
 	t.checkpointer.mu.Lock()
 	defer t.checkpointer.mu.Unlock()
+
 	doubt := &InDoubtError{Topic: t.name, Cluster: other}
 	for _, partition := range slices.Sorted(maps.Keys(t.checkpoint.ByPartition)) {
-		if m := t.checkpoint.ByPartition[partition]; m.HasSequences() {
-			doubt.Partitions = append(doubt.Partitions, InDoubtPartition{partition, m.From, other})
+		if pc := t.checkpoint.ByPartition[partition]; pc.HasSequences() {
+			doubt.Partitions = append(doubt.Partitions, InDoubtPartition{partition, pc.From, other})
 		}
 	}
 	return "", doubt
@@ -201,17 +228,20 @@ func (t *Topic) checkCluster(ctx context.Context) (id string, err error) {
 
 // MoveToCluster makes the checkpoints those of the brokers' cluster. Producer ids and offsets mean nothing there, so all partitions of all
 // topics continue at their checkpoints under new sequences.
-func (l *Checkpointer) MoveToCluster(other *OtherClusterError) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.mu.clusterID == other.Now { // another topic was first, and may be sending
+func (cp *Checkpointer) MoveToCluster(other *OtherClusterError) {
+	cp.mu.Lock()
+	defer cp.mu.Unlock()
+
+	if cp.mu.clusterID == other.Now { // another topic was first, and may be sending
 		return
 	}
-	l.mu.clusterID, l.mu.changed = other.Now, true
-	for _, t := range l.mu.topics {
-		for partition, m := range t.checkpoint.ByPartition {
-			if m.HasSequences() {
-				t.forgetSequencesLocked(partition, m.From)
+	cp.mu.clusterID = other.Now
+	cp.mu.changed = true
+
+	for _, t := range cp.mu.topics {
+		for partition, pc := range t.checkpoint.ByPartition {
+			if pc.HasSequences() {
+				t.forgetSequencesLocked(partition, pc.From)
 			}
 		}
 	}

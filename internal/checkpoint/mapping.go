@@ -25,25 +25,34 @@ func (s *PartitionMapping) IgnoresKeys(configured bool) bool {
 	return rule.IgnoreKeys
 }
 
+// isUnknown reports whether the mapping lacks its rule or its number of partitions.
+func (s PartitionMapping) isUnknown() bool {
+	_, err := partitioner.ParseSavedPartitioner(s.Rule)
+	return err != nil || s.Partitions <= 0
+}
+
 // applyPartitionerLocked adds the rule to checkpoints that have none, and begins a new mapping if the rule has changed.
-func (t *Topic) applyPartitionerLocked() (err error) {
-	rule, m := t.checkpointer.rule.String(), &t.checkpoint
-	spreads := slices.Clone(m.Grown)
-	last := &m.Rule
-	for i := -1; i < len(spreads); i++ {
-		if i >= 0 {
-			last = &spreads[i].Rule
+func (t *Topic) applyPartitionerLocked() error {
+	rule := t.checkpointer.rule.String()
+
+	mappings := t.checkpoint.mappings()
+	for i := range mappings {
+		if mappings[i].Rule == "" {
+			mappings[i].Rule = rule
 		}
-		if *last == "" {
-			*last = rule
-		}
-		if _, err := partitioner.ParseSavedPartitioner(*last); err != nil {
+		if _, err := partitioner.ParseSavedPartitioner(mappings[i].Rule); err != nil {
 			return fmt.Errorf("topic %s: %w", t.name, err)
 		}
 	}
-	m.Grown = spreads
-	if *last != rule && t.checkpointer.ruleFrom > 0 {
-		t.addMappingLocked(PartitionMapping{From: t.checkpointer.ruleFrom, Partitions: m.latestMapping().Partitions, Rule: rule})
+
+	t.checkpoint.Rule = mappings[0].Rule
+	if len(mappings) > 1 {
+		t.checkpoint.Grown = mappings[1:]
+	}
+
+	latest := t.checkpoint.latestMapping()
+	if latest.Rule != rule && t.checkpointer.ruleFrom > 0 {
+		t.addMappingLocked(PartitionMapping{From: t.checkpointer.ruleFrom, Partitions: latest.Partitions, Rule: rule})
 	}
 	return nil
 }
@@ -55,24 +64,24 @@ func (t *Topic) addMappingLocked(s PartitionMapping) {
 }
 
 // maxPartitionCount returns the largest number of partitions that records are spread over.
-func (m *TopicCheckpoint) maxPartitionCount() int32 {
-	most := m.Partitions
-	for _, s := range m.Grown {
+func (tc *TopicCheckpoint) maxPartitionCount() int32 {
+	most := tc.Partitions
+	for _, s := range tc.Grown {
 		most = max(most, s.Partitions)
 	}
 	return most
 }
 
 // mappings returns all mappings of the topic, in order of position.
-func (m *TopicCheckpoint) mappings() []PartitionMapping {
-	return append([]PartitionMapping{{Partitions: m.Partitions, Rule: m.Rule}}, m.Grown...)
+func (tc *TopicCheckpoint) mappings() []PartitionMapping {
+	return append([]PartitionMapping{{Partitions: tc.Partitions, Rule: tc.Rule}}, tc.Grown...)
 }
 
 // latestMapping returns how the newest records are spread.
-func (m *TopicCheckpoint) latestMapping() PartitionMapping { return m.mappings()[len(m.Grown)] }
+func (tc *TopicCheckpoint) latestMapping() PartitionMapping { return tc.mappings()[len(tc.Grown)] }
 
 // LatestRule returns the name of the rule by which the newest records are spread, or "" if it was not saved.
-func (m *TopicCheckpoint) LatestRule() string { return m.latestMapping().Rule }
+func (tc *TopicCheckpoint) LatestRule() string { return tc.latestMapping().Rule }
 
 // mapping is a PartitionMapping with the function that picks the partitions.
 type mapping struct {
@@ -88,8 +97,8 @@ func newMapping(s PartitionMapping) mapping {
 // mappingList has the mappings of a topic, in order of position.
 type mappingList []mapping
 
-func newMappingList(m *TopicCheckpoint) (list mappingList) {
-	for _, s := range m.mappings() {
+func newMappingList(tc *TopicCheckpoint) (list mappingList) {
+	for _, s := range tc.mappings() {
 		list = append(list, newMapping(s))
 	}
 	return list

@@ -48,23 +48,30 @@ func (e *DataLossError) Error() string {
 }
 
 // logProgressFrom interprets the evidence of the partition's leader and log.
-func (m *PartitionCheckpoint) logProgressFrom(e *idempotence.LeaderState) logProgress {
-	p := logProgress{next: m.Next, end: e.End}
-	count := m.sequencesAhead(e)
+func (pc *PartitionCheckpoint) logProgressFrom(e *idempotence.LeaderState) logProgress {
+	p := logProgress{next: pc.Next, end: e.End}
+	ahead := pc.sequencesAhead(e)
+
 	switch {
 	case e.Loss != nil:
-		p.doubt = &DataLossError{From: e.Loss.From, To: m.Offset}
-	case count < 0:
-		p.doubt = &DataLossError{From: m.Offset + int64(count) + 1, To: m.Offset}
-	case m.Closed:
-		p.ahead, p.lastMillis = count > 0, e.LastMillis
-	case e.HasLaterEpoch(m.Epoch):
+		p.doubt = &DataLossError{From: e.Loss.From, To: pc.Offset}
+
+	case ahead < 0:
+		p.doubt = &DataLossError{From: pc.Offset + int64(ahead) + 1, To: pc.Offset}
+
+	case pc.Closed:
+		p.ahead = ahead > 0
+		p.lastMillis = e.LastMillis
+
+	case e.HasLaterEpoch(pc.Epoch):
 		p.unseen = errStaleCheckpoint
+
 	default:
-		p.next = idempotence.AddSequence(m.Next, int32(count))
-		p.logged = make([]uint64, min(count, idempotence.ChecksumsMax))
+		p.next = idempotence.AddSequence(pc.Next, int32(ahead))
+		p.logged = make([]uint64, min(ahead, idempotence.ChecksumsMax))
 		copy(p.logged, e.Checksums)
-		if count > len(p.logged) {
+
+		if ahead > len(p.logged) {
 			p.unseen = errStaleCheckpoint
 		} else if !e.KnowsProducer && e.RemovedLast {
 			p.unseen = errProducerExpired
@@ -75,11 +82,11 @@ func (m *PartitionCheckpoint) logProgressFrom(e *idempotence.LeaderState) logPro
 
 // sequencesAhead returns the number of sequences by which the leader is known to be ahead of the checkpoint. It is negative if the leader lacks
 // sequences that it acknowledged.
-func (m *PartitionCheckpoint) sequencesAhead(e *idempotence.LeaderState) int {
-	last, _ := e.LastSequence(m.Epoch)
-	count := int((idempotence.AddSequence(last, 1) - m.Next) & idempotence.MaxSequence)
+func (pc *PartitionCheckpoint) sequencesAhead(e *idempotence.LeaderState) int {
+	last, _ := e.LastSequence(pc.Epoch)
+	count := int((idempotence.AddSequence(last, 1) - pc.Next) & idempotence.MaxSequence)
 	switch {
-	case e.HasLaterEpoch(m.Epoch):
+	case e.HasLaterEpoch(pc.Epoch):
 		return 0
 	case count <= idempotence.MaxSequence/2:
 		return count
@@ -99,49 +106,76 @@ const (
 )
 
 // initialQuery returns the first query about the partition. since is older than all records that were sent after the checkpoint.
-func (m *PartitionCheckpoint) initialQuery(partition int32, since time.Time) idempotence.StateQuery {
+func (pc *PartitionCheckpoint) initialQuery(partition int32, since time.Time) idempotence.StateQuery {
 	q := idempotence.StateQuery{
-		Partition: partition, ID: idempotence.ProducerID{ID: m.ProducerID, Epoch: m.Epoch}, Acked: m.Next - 1,
-		AckedOffset: m.Offset, AckedBy: m.OffsetBy,
-		SinceMillis: max(since.UnixMilli(), 0), Checksums: idempotence.ChecksumsMax,
+		Partition:   partition,
+		ID:          pc.producer(),
+		Acked:       pc.Next - 1,
+		AckedOffset: pc.Offset,
+		AckedBy:     pc.OffsetBy,
+		SinceMillis: max(since.UnixMilli(), 0),
+		Checksums:   idempotence.ChecksumsMax,
 	}
-	if m.Floor != nil {
-		q.Floor = *m.Floor
+	if pc.Floor != nil {
+		q.Floor = *pc.Floor
 	}
-	if m.Closed { // only the last acknowledged record matters
-		q.SinceMillis, q.Checksums = math.MaxInt64, 0
+
+	if pc.Closed { // only the last acknowledged record matters
+		q.SinceMillis = math.MaxInt64
+		q.Checksums = 0
 	}
 	return q
 }
 
 // refineQuery changes a query whose evidence is not enough, and reports whether it did. Otherwise the evidence is ready for
 // logProgressFrom. old is set if the leader may have forgotten the producer.
-func (m *PartitionCheckpoint) refineQuery(q *idempotence.StateQuery, e *idempotence.LeaderState, old bool) bool {
-	count := min(m.sequencesAhead(e), idempotence.ChecksumsMax)
-	switch {
-	case m.Closed || e.Loss != nil:
-		return false
-	case !e.KnowsProducer:
-		// Without an acknowledged offset, only the floor shows whether the first records may have been removed. It is 0 if the
-		// leader did not respond when the epoch began.
-		floored := m.Offset < 0 && (m.Floor != nil || old)
-		if q.Aged == floored && (e.Scanned || len(e.Checksums) == idempotence.ChecksumsMax || !old && !q.Locate) {
-			return false
-		}
-		q.Checksums, q.Aged = idempotence.ChecksumsMax, floored
-	case count <= 0:
-		return false
-	case !q.Locate:
-		// Other producers may have written for days since the last acknowledged record.
-		q.SinceMillis, q.Checksums = max(e.LastMillis-initialLookback.Milliseconds(), 0), count
-	case q.SinceMillis > 0 && (len(e.Checksums) < min(count, q.Checksums) || slices.Contains(e.Checksums, 0)):
-		q.SinceMillis = 0
-	default:
-		if count > q.Checksums { // records have arrived since the first query, as they may at any later time
-			e.Last = idempotence.AddSequence(q.Acked, int32(q.Checksums))
-		}
+func (pc *PartitionCheckpoint) refineQuery(q *idempotence.StateQuery, e *idempotence.LeaderState, old bool) bool {
+	if pc.Closed || e.Loss != nil {
 		return false
 	}
+	if !e.KnowsProducer {
+		return pc.refineForUnknownProducer(q, e, old)
+	}
+
+	ahead := min(pc.sequencesAhead(e), idempotence.ChecksumsMax)
+	if ahead <= 0 {
+		return false
+	}
+
+	if !q.Locate {
+		// Other producers may have written for days since the last acknowledged record.
+		q.SinceMillis = max(e.LastMillis-initialLookback.Milliseconds(), 0)
+		q.Checksums = ahead
+		q.Locate = true
+		return true
+	}
+
+	foundAll := len(e.Checksums) >= min(ahead, q.Checksums) && !slices.Contains(e.Checksums, 0)
+	if !foundAll && q.SinceMillis > 0 {
+		q.SinceMillis = 0
+		return true
+	}
+
+	if ahead > q.Checksums { // records have arrived since the first query, as they may at any later time
+		e.Last = idempotence.AddSequence(q.Acked, int32(q.Checksums))
+	}
+	return false
+}
+
+// refineForUnknownProducer is refineQuery for a leader that has no state of the producer. Only its log can tell what was written.
+func (pc *PartitionCheckpoint) refineForUnknownProducer(q *idempotence.StateQuery, e *idempotence.LeaderState, old bool) bool {
+	// Without an acknowledged offset, only the floor shows whether the first records may have been removed. It is 0 if the
+	// leader did not respond when the epoch began.
+	fromFloor := pc.Offset < 0 && (pc.Floor != nil || old)
+
+	logWasRead := e.Scanned || len(e.Checksums) == idempotence.ChecksumsMax
+	leaderWouldRemember := !old && !q.Locate
+	if q.Aged == fromFloor && (logWasRead || leaderWouldRemember) {
+		return false
+	}
+
+	q.Checksums = idempotence.ChecksumsMax
+	q.Aged = fromFloor
 	q.Locate = true
 	return true
 }

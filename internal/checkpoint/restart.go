@@ -50,68 +50,46 @@ func (t *Topic) RecoverOrResend(ctx context.Context, resend func(*InDoubtError) 
 // handed over, and again after an error. It returns a *[InDoubtError] if the logs lack records that were acknowledged, or are those
 // of another cluster.
 func (t *Topic) Recover(ctx context.Context) (*Cursor, error) {
-	l := t.checkpointer
-	clusterID, err := t.checkCluster(ctx) // first, because asking for the topic may create it
-	if err != nil {
-		return nil, err
-	}
-	l.mu.Lock()
-	checkpoint := t.copyLocked()
-	l.mu.Unlock()
+	cp := t.checkpointer
 
-	id, partitions, err := l.cluster.Topic(ctx, t.name)
-	if err == nil && len(checkpoint.ByPartition) == 0 { // the next process will ask, so that must be possible before anything is sent
-		err = l.cluster.CheckSupport(ctx, t.name)
-	}
+	// The cluster comes first, because asking for the topic may create it.
+	clusterID, err := t.checkCluster(ctx)
 	if err != nil {
 		return nil, err
 	}
-	found := make(map[int32]logProgress)
-	switch recreated := checkpoint.isRecreated(id); {
-	case recreated && checkpoint.maxPartitionCount() > partitions:
-		return nil, checkpoint.fewerPartitionsError(t.name, id, partitions, l.done)
-	case recreated:
-		for partition, m := range checkpoint.ByPartition {
-			if m.HasSequences() {
-				found[partition] = logProgress{doubt: idempotence.ErrRecreated}
-			}
-		}
-	default:
-		if found, err = t.queryLeaders(ctx, id, checkpoint.ByPartition); err == nil && hasDataLoss(found) {
-			select {
-			case <-time.After(StaleLeaderMax):
-				found, err = t.queryLeaders(ctx, id, checkpoint.ByPartition)
-			case <-ctx.Done():
-				err = context.Cause(ctx)
-			}
-		}
-		if err != nil {
+
+	cp.mu.Lock()
+	checkpoint := t.copyLocked()
+	cp.mu.Unlock()
+
+	id, partitions, err := cp.cluster.Topic(ctx, t.name)
+	if err != nil {
+		return nil, err
+	}
+	if len(checkpoint.ByPartition) == 0 {
+		// The next process will query the leaders, so that must be possible before anything is sent.
+		if err := cp.cluster.CheckSupport(ctx, t.name); err != nil {
 			return nil, err
 		}
 	}
 
-	doubt := &InDoubtError{Topic: t.name, ID: id}
-	numbers := make(map[int32]*idempotence.SequenceState, len(found))
-	for _, partition := range slices.Sorted(maps.Keys(found)) {
-		m, p := checkpoint.ByPartition[partition], found[partition]
-		if p.doubt != nil {
-			doubt.Partitions = append(doubt.Partitions, InDoubtPartition{partition, m.From, p.doubt})
-		}
-		numbers[partition] = idempotence.ResumeSequenceState(idempotence.ProducerID{ID: m.ProducerID, Epoch: m.Epoch}, p.next, m.Offset, m.OffsetBy)
-		if numbers[partition].Floor = p.end; m.Closed {
-			numbers[partition].MarkEpochExhausted(true)
-		}
+	found, err := t.findProgress(ctx, &checkpoint, id, partitions)
+	if err != nil {
+		return nil, err
 	}
-	if len(doubt.Partitions) > 0 {
-		return nil, doubt
+	if doubts := checkpoint.partitionsInDoubt(found); len(doubts) > 0 {
+		return nil, &InDoubtError{Topic: t.name, ID: id, Partitions: doubts}
 	}
-	ends := t.fetchEndOffsets(ctx, partitions, found)
-	l.cluster.RestoreSequences(t.name, id, numbers)
 
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.learnClusterLocked(clusterID)
-	if t.checkpoint.ID = id; t.checkpoint.Partitions == 0 {
+	ends := t.fetchEndOffsets(ctx, partitions, found)
+	cp.cluster.RestoreSequences(t.name, id, checkpoint.resumeSequences(found))
+
+	cp.mu.Lock()
+	defer cp.mu.Unlock()
+
+	cp.learnClusterLocked(clusterID)
+	t.checkpoint.ID = id
+	if t.checkpoint.Partitions == 0 {
 		t.checkpoint.Partitions = partitions
 	}
 	t.ends = ends
@@ -121,9 +99,66 @@ func (t *Topic) Recover(ctx context.Context) (*Cursor, error) {
 	if err := t.applyPartitionerLocked(); err != nil {
 		return nil, err
 	}
+
 	cursor := t.newCursor(t.copyLocked(), found)
 	cursor.recoveredPartitions = partitions
 	return cursor, nil
+}
+
+// findProgress returns what the log of each partition with sequences has after its checkpoint. id and partitions describe the
+// topic as it is now.
+func (t *Topic) findProgress(ctx context.Context, checkpoint *TopicCheckpoint, id TopicID, partitions int32) (map[int32]logProgress, error) {
+	if checkpoint.isRecreated(id) {
+		if checkpoint.maxPartitionCount() > partitions {
+			return nil, checkpoint.fewerPartitionsError(t.name, id, partitions, t.checkpointer.done)
+		}
+
+		found := make(map[int32]logProgress)
+		for partition, pc := range checkpoint.ByPartition {
+			if pc.HasSequences() {
+				found[partition] = logProgress{doubt: idempotence.ErrRecreated}
+			}
+		}
+		return found, nil
+	}
+
+	found, err := t.queryLeaders(ctx, id, checkpoint.ByPartition)
+	if err != nil || !hasDataLoss(found) {
+		return found, err
+	}
+
+	select {
+	case <-time.After(StaleLeaderMax):
+		return t.queryLeaders(ctx, id, checkpoint.ByPartition)
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+}
+
+// partitionsInDoubt returns the partitions whose logs lack records before their checkpoints, in order.
+func (tc *TopicCheckpoint) partitionsInDoubt(found map[int32]logProgress) (doubts []InDoubtPartition) {
+	for _, partition := range slices.Sorted(maps.Keys(found)) {
+		if why := found[partition].doubt; why != nil {
+			doubts = append(doubts, InDoubtPartition{Partition: partition, From: tc.ByPartition[partition].From, Err: why})
+		}
+	}
+	return doubts
+}
+
+// resumeSequences returns the sequences with which the sender continues each partition.
+func (tc *TopicCheckpoint) resumeSequences(found map[int32]logProgress) map[int32]*idempotence.SequenceState {
+	sequences := make(map[int32]*idempotence.SequenceState, len(found))
+	for partition, progress := range found {
+		saved := tc.ByPartition[partition]
+
+		state := idempotence.ResumeSequenceState(saved.producer(), progress.next, saved.Offset, saved.OffsetBy)
+		state.Floor = progress.end
+		if saved.Closed {
+			state.MarkEpochExhausted(true)
+		}
+		sequences[partition] = state
+	}
+	return sequences
 }
 
 // fetchEndOffsets returns the end of each partition's log, as far as it is known.
@@ -137,6 +172,7 @@ func (t *Topic) fetchEndOffsets(ctx context.Context, partitions int32, found map
 			others = append(others, partition)
 		}
 	}
+
 	for partition, end := range t.checkpointer.cluster.EndOffsets(ctx, t.name, others) {
 		ends[partition] = &end
 	}
@@ -158,32 +194,41 @@ func hasDataLoss(found map[int32]logProgress) bool {
 
 // queryLeaders asks the leaders about all partitions with sequences, and reads their logs where that is necessary.
 func (t *Topic) queryLeaders(ctx context.Context, id TopicID, checkpoint map[int32]PartitionCheckpoint) (map[int32]logProgress, error) {
-	l := t.checkpointer
-	old, since := l.ownTimestamps || time.Since(l.previousSavedAt) > producerExpiryMin, l.previousSavedAt.Add(-skewMax)
-	if l.ownTimestamps {
+	cp := t.checkpointer
+
+	old := time.Since(cp.previousSavedAt) > producerExpiryMin
+	since := cp.previousSavedAt.Add(-skewMax)
+	if cp.ownTimestamps { // they say nothing about when a record was sent
+		old = true
 		since = time.Time{}
 	}
+
 	var queries []idempotence.StateQuery
 	for _, partition := range slices.Sorted(maps.Keys(checkpoint)) {
-		if m := checkpoint[partition]; m.HasSequences() {
-			queries = append(queries, m.initialQuery(partition, since))
+		if pc := checkpoint[partition]; pc.HasSequences() {
+			queries = append(queries, pc.initialQuery(partition, since))
 		}
 	}
+
 	found := make(map[int32]logProgress, len(queries))
 	for len(queries) > 0 {
-		evidence, err := l.cluster.QueryLeaders(ctx, t.name, id, queries)
+		evidence, err := cp.cluster.QueryLeaders(ctx, t.name, id, queries)
 		if err != nil {
 			return nil, err
 		}
+
 		var again []idempotence.StateQuery
 		for i, q := range queries {
-			switch m, e := checkpoint[q.Partition], &evidence[i]; {
-			case e.Denied:
+			e := &evidence[i]
+			if e.Denied {
 				return nil, fmt.Errorf("partition %d of topic %s: %w", q.Partition, t.name, e.Cause)
-			case m.refineQuery(&q, e, old):
+			}
+
+			pc := checkpoint[q.Partition]
+			if pc.refineQuery(&q, e, old) {
 				again = append(again, q)
-			default:
-				found[q.Partition] = m.logProgressFrom(e)
+			} else {
+				found[q.Partition] = pc.logProgressFrom(e)
 			}
 		}
 		queries = again
@@ -198,12 +243,15 @@ func (t *Topic) resendFromCheckpoint(doubt *InDoubtError) {
 		t.checkpointer.MoveToCluster(doubt.Cluster)
 		return
 	}
+
 	t.checkpointer.mu.Lock()
 	defer t.checkpointer.mu.Unlock()
+
 	if doubt.Fewer > 0 {
 		t.remapLocked(doubt)
 		return
 	}
+
 	for _, d := range doubt.Partitions {
 		t.forgetSequencesLocked(d.Partition, d.From)
 	}
@@ -219,17 +267,25 @@ func (t *Topic) forgetSequencesLocked(partition int32, from uint64) {
 
 // remapLocked spreads all remaining records over the partitions that the topic now has.
 func (t *Topic) remapLocked(doubt *InDoubtError) {
-	var refused []uint64
-	for _, of := range t.rejected {
-		refused = append(refused, of...)
+	var rejected []uint64
+	for _, positions := range t.rejected {
+		rejected = append(rejected, positions...)
 	}
-	before := t.checkpoint.maxPartitionCount() // finished records may name the partitions that are gone
-	t.checkpoint = TopicCheckpoint{ID: doubt.ID, Partitions: doubt.Fewer, Rule: t.checkpointer.rule.String(), ByPartition: make(map[int32]PartitionCheckpoint)}
+	// Finished records may name the partitions that are gone, so these keep a checkpoint.
+	partitionsBefore := t.checkpoint.maxPartitionCount()
+
+	t.checkpoint = TopicCheckpoint{
+		ID:          doubt.ID,
+		Partitions:  doubt.Fewer,
+		Rule:        t.checkpointer.rule.String(),
+		ByPartition: make(map[int32]PartitionCheckpoint),
+	}
 	t.rejected = make(map[int32][]uint64)
 	clear(t.inherited)
-	for partition := range before {
+
+	for partition := range partitionsBefore {
 		t.checkpoint.ByPartition[partition] = inDoubtFrom(doubt.RemapFrom)
-		t.rejected[partition] = slices.Clone(refused)
+		t.rejected[partition] = slices.Clone(rejected)
 	}
 	t.checkpointer.mu.changed = true
 }

@@ -43,87 +43,127 @@ type AckedRecord struct {
 	Millis int64 `json:"millis,omitempty"`
 }
 
-func (m *PartitionCheckpoint) lastAcked() AckedRecord {
-	return AckedRecord{m.Offset, m.OffsetBy, m.OffsetMillis}
+func (pc *PartitionCheckpoint) lastAcked() AckedRecord {
+	return AckedRecord{pc.Offset, pc.OffsetBy, pc.OffsetMillis}
 }
 
 // query returns the query for the batch with the record.
 func (r AckedRecord) query(partition int32) idempotence.StateQuery {
-	return idempotence.StateQuery{Partition: partition, Acked: -1, AckedOffset: r.Offset, AckedBy: r.By, AckedMillis: r.Millis, OnlyAcked: true}
+	return idempotence.StateQuery{
+		Partition:   partition,
+		Acked:       -1,
+		AckedOffset: r.Offset,
+		AckedBy:     r.By,
+		AckedMillis: r.Millis,
+		OnlyAcked:   true,
+	}
 }
 
 // isReported reports whether the loss of the last acknowledged record was reported, from an offset on or from an earlier one.
-func (m *PartitionCheckpoint) isReported(from int64) bool {
-	return m.LostFrom != nil && *m.LostFrom <= from
+func (pc *PartitionCheckpoint) isReported(from int64) bool {
+	return pc.LostFrom != nil && *pc.LostFrom <= from
 }
 
 // FindLosses asks the leaders for the last acknowledged record of each partition, and returns the losses that were not reported. Records
 // may be sent meanwhile. With an error, it returns the losses of the other topics. Another cluster has lost nothing: then the error
 // is an *[OtherClusterError].
-func (l *Checkpointer) FindLosses(ctx context.Context) ([]Loss, error) {
-	topics := l.Checkpoint().Topics
-	maps.DeleteFunc(topics, func(_ string, topic TopicCheckpoint) bool {
-		maps.DeleteFunc(topic.ByPartition, func(_ int32, m PartitionCheckpoint) bool { return !m.HasSequences() || m.Offset < 0 || m.isReported(0) })
-		return len(topic.ByPartition) == 0
-	})
+func (cp *Checkpointer) FindLosses(ctx context.Context) ([]Loss, error) {
+	topics := cp.topicsToVerify()
 	if len(topics) == 0 {
 		return nil, nil
 	}
+
 	names := slices.Sorted(maps.Keys(topics))
-	ids, missing, err := l.cluster.TopicIDs(ctx, names)
-	if err == nil {
-		err = l.CheckCluster(ctx)
-	}
+	ids, missing, err := cp.cluster.TopicIDs(ctx, names)
 	if err != nil {
 		return nil, err
 	}
-	losses, errs := make([][]Loss, len(names)), make([]error, len(names))
+	if err := cp.CheckCluster(ctx); err != nil {
+		return nil, err
+	}
+
+	losses := make([][]Loss, len(names))
+	errs := make([]error, len(names))
 	var queries sync.WaitGroup
 	for i, name := range names {
 		topic := topics[name]
-		switch id, visible := ids[name]; {
-		case missing[name] || visible && topic.isRecreated(id):
-			for partition, m := range topic.ByPartition {
-				losses[i] = append(losses[i], Loss{name, partition, TopicGone, idempotence.LostRange{To: m.Offset}})
+		id, visible := ids[name]
+		recreated := visible && topic.isRecreated(id)
+
+		switch {
+		case missing[name] || recreated:
+			for partition, pc := range topic.ByPartition {
+				losses[i] = append(losses[i], Loss{name, partition, TopicGone, idempotence.LostRange{To: pc.Offset}})
 			}
 		case visible:
-			queries.Go(func() {
-				last, err := l.Topic(name).verifyLastRecords(ctx, &topic)
-				earlier, earlierErr := l.Topic(name).verifyEarlierRecords(ctx, &topic)
-				losses[i], errs[i] = append(last, earlier...), cmp.Or(err, earlierErr)
-			})
+			queries.Go(func() { losses[i], errs[i] = cp.Topic(name).verify(ctx, &topic) })
 		default:
 			errs[i] = fmt.Errorf("topic %s has no leaders, or this client may not describe it", name)
 		}
 	}
 	queries.Wait()
+
 	return slices.Concat(losses...), cmp.Or(errs...)
+}
+
+// topicsToVerify returns the current checkpoints of those partitions that have acknowledged records which were not reported as lost.
+func (cp *Checkpointer) topicsToVerify() map[string]TopicCheckpoint {
+	topics := cp.Checkpoint().Topics
+	for name, topic := range topics {
+		maps.DeleteFunc(topic.ByPartition, func(_ int32, pc PartitionCheckpoint) bool {
+			hasAckedRecord := pc.HasSequences() && pc.Offset >= 0
+			return !hasAckedRecord || pc.isReported(0)
+		})
+		if len(topic.ByPartition) == 0 {
+			delete(topics, name)
+		}
+	}
+	return topics
+}
+
+// verify returns the topic's partitions whose logs lack an acknowledged record.
+func (t *Topic) verify(ctx context.Context, checkpoint *TopicCheckpoint) ([]Loss, error) {
+	last, lastErr := t.verifyLastRecords(ctx, checkpoint)
+	earlier, earlierErr := t.verifyEarlierRecords(ctx, checkpoint)
+	return append(last, earlier...), cmp.Or(lastErr, earlierErr)
 }
 
 // verifyLastRecords returns the partitions whose logs lack the last record that checkpoint counts as acknowledged.
 func (t *Topic) verifyLastRecords(ctx context.Context, checkpoint *TopicCheckpoint) (losses []Loss, err error) {
 	closed := make(map[int32]PartitionCheckpoint, len(checkpoint.ByPartition))
-	for partition, m := range checkpoint.ByPartition {
-		m.Closed = true // the records after it are not read
-		closed[partition] = m
+	for partition, pc := range checkpoint.ByPartition {
+		pc.Closed = true // the records after it are not read
+		closed[partition] = pc
 	}
 	found, err := t.queryLeaders(ctx, checkpoint.ID, closed)
+	if err != nil {
+		return nil, err
+	}
+
 	var unsure []idempotence.StateQuery
 	for _, partition := range slices.Sorted(maps.Keys(found)) {
-		m := checkpoint.ByPartition[partition]
-		switch lost, ok := errors.AsType[*DataLossError](found[partition].doubt); {
-		case ok && !m.isReported(lost.From):
+		pc := checkpoint.ByPartition[partition]
+		progress := found[partition]
+
+		lost, truncated := errors.AsType[*DataLossError](progress.doubt)
+		if truncated && !pc.isReported(lost.From) {
 			losses = append(losses, Loss{t.name, partition, Truncated, idempotence.LostRange(*lost)})
-		case !ok && m.OffsetMillis != 0 && m.OffsetMillis != found[partition].lastMillis && m.LostFrom == nil:
-			unsure = append(unsure, m.lastAcked().query(partition))
 		}
-		if m.Closed && found[partition].ahead {
-			losses = append(losses, Loss{t.name, partition, IDReused, idempotence.LostRange{To: m.Offset}})
+
+		// The leader's last batch is a later one, or that of another producer with the same id. Only the log can tell.
+		otherLastBatch := pc.OffsetMillis != 0 && pc.OffsetMillis != progress.lastMillis
+		if !truncated && otherLastBatch && pc.LostFrom == nil {
+			unsure = append(unsure, pc.lastAcked().query(partition))
+		}
+
+		if pc.Closed && progress.ahead {
+			losses = append(losses, Loss{t.name, partition, IDReused, idempotence.LostRange{To: pc.Offset}})
 		}
 	}
 	if len(unsure) == 0 {
-		return losses, err
+		return losses, nil
 	}
+
 	states, err := t.checkpointer.cluster.QueryLeaders(ctx, t.name, checkpoint.ID, unsure)
 	for i, state := range states {
 		if state.Loss != nil {
@@ -137,16 +177,19 @@ func (t *Topic) verifyLastRecords(ctx context.Context, checkpoint *TopicCheckpoi
 func (t *Topic) verifyEarlierRecords(ctx context.Context, checkpoint *TopicCheckpoint) (losses []Loss, err error) {
 	var queries []idempotence.StateQuery
 	for _, partition := range slices.Sorted(maps.Keys(checkpoint.ByPartition)) {
-		if m := checkpoint.ByPartition[partition]; m.Unverified != nil && m.Unverified.Offset != m.Offset {
-			queries = append(queries, m.Unverified.query(partition))
+		pc := checkpoint.ByPartition[partition]
+		if pc.Unverified != nil && pc.Unverified.Offset != pc.Offset {
+			queries = append(queries, pc.Unverified.query(partition))
 		}
 	}
 	if len(queries) == 0 {
 		return nil, nil
 	}
+
 	states, err := t.checkpointer.cluster.QueryLeaders(ctx, t.name, checkpoint.ID, queries)
 	for i, state := range states {
-		if q := queries[i]; state.Loss != nil {
+		q := queries[i]
+		if state.Loss != nil {
 			losses = append(losses, Loss{t.name, q.Partition, Truncated, *state.Loss})
 		} else {
 			t.EndVerification(q.Partition, q.AckedOffset)
@@ -160,16 +203,21 @@ func (t *Topic) verifyEarlierRecords(ctx context.Context, checkpoint *TopicCheck
 func (t *Topic) BeginVerification(partition int32, offset, by int64) (millis int64) {
 	t.checkpointer.mu.Lock()
 	defer t.checkpointer.mu.Unlock()
-	m, known := t.checkpoint.ByPartition[partition]
-	if m.Offset == offset {
-		millis = m.OffsetMillis
+
+	pc, known := t.checkpoint.ByPartition[partition]
+	if !known {
+		return 0
 	}
-	switch {
-	case known && m.Unverified == nil:
-		m.Unverified = &AckedRecord{offset, by, millis}
-		t.checkpoint.ByPartition[partition] = m
-	case known && m.Unverified.Offset == offset:
-		millis = m.Unverified.Millis
+	if pc.Unverified != nil && pc.Unverified.Offset == offset {
+		return pc.Unverified.Millis
+	}
+
+	if pc.Offset == offset {
+		millis = pc.OffsetMillis
+	}
+	if pc.Unverified == nil {
+		pc.Unverified = &AckedRecord{Offset: offset, By: by, Millis: millis}
+		t.checkpoint.ByPartition[partition] = pc
 	}
 	return millis
 }
@@ -178,31 +226,40 @@ func (t *Topic) BeginVerification(partition int32, offset, by int64) (millis int
 func (t *Topic) EndVerification(partition int32, offset int64) (wasOpen bool) {
 	t.checkpointer.mu.Lock()
 	defer t.checkpointer.mu.Unlock()
-	m := t.checkpoint.ByPartition[partition]
-	if m.Unverified == nil || m.Unverified.Offset != offset {
+
+	pc := t.checkpoint.ByPartition[partition]
+	if pc.Unverified == nil || pc.Unverified.Offset != offset {
 		return false
 	}
-	m.Unverified = nil
-	t.checkpoint.ByPartition[partition] = m
-	t.checkpointer.mu.changed = t.checkpointer.mu.changed || m.Offset != offset
+
+	pc.Unverified = nil
+	t.checkpoint.ByPartition[partition] = pc
+
+	// Unverified is saved only with a later acknowledgement.
+	mayBeSaved := pc.Offset != offset
+	if mayBeSaved {
+		t.checkpointer.mu.changed = true
+	}
 	return true
 }
 
 // MarkLossReported records that a loss is reported. It returns false if it was reported before.
 func (t *Topic) MarkLossReported(partition int32, loss idempotence.LostRange) (first bool) {
 	wasOpen := t.EndVerification(partition, loss.To)
+
 	t.checkpointer.mu.Lock()
 	defer t.checkpointer.mu.Unlock()
-	m, known := t.checkpoint.ByPartition[partition]
-	if !known || m.Offset != loss.To {
+
+	pc, known := t.checkpoint.ByPartition[partition]
+	if !known || pc.Offset != loss.To {
 		return wasOpen
 	}
-	if m.isReported(loss.From) {
+	if pc.isReported(loss.From) {
 		return false
 	}
-	m.LostFrom = &loss.From
-	t.checkpoint.ByPartition[partition] = m
-	t.checkpointer.mu.changed = true
+
+	pc.LostFrom = &loss.From
+	t.storeLocked(partition, pc)
 	return true
 }
 
@@ -215,8 +272,8 @@ func (t *Topic) MarkTopicGone(partition int32, offset int64) {
 func (c *Checkpoint) ReportedLosses() (losses []Loss) {
 	for _, name := range slices.Sorted(maps.Keys(c.Topics)) {
 		for _, partition := range slices.Sorted(maps.Keys(c.Topics[name].ByPartition)) {
-			if m := c.Topics[name].ByPartition[partition]; m.LostFrom != nil && *m.LostFrom >= 0 {
-				losses = append(losses, Loss{name, partition, Truncated, idempotence.LostRange{From: *m.LostFrom, To: m.Offset}})
+			if pc := c.Topics[name].ByPartition[partition]; pc.LostFrom != nil && *pc.LostFrom >= 0 {
+				losses = append(losses, Loss{name, partition, Truncated, idempotence.LostRange{From: *pc.LostFrom, To: pc.Offset}})
 			}
 		}
 	}
