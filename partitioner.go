@@ -23,13 +23,21 @@ type Partitioner interface {
 // serializers. A zero Timestamp is still zero. The record's slices must not be changed, or used after the call.
 type PartitionerFunc func(r Record, p Partitions) (int32, error)
 
-// Partition calls f with a record of only topic, key and value. A producer calls f itself, with the whole record.
+// Partition calls f with the record that the producer is placing, also if another Partitioner passes p on. That one may pass
+// another topic, key or value.
 func (f PartitionerFunc) Partition(topic string, key, value []byte, p Partitions) (int32, error) {
-	return f(Record{Topic: topic, Key: key, Value: value}, p)
+	r := p.record
+	r.Topic = topic
+	r.Key = key
+	r.Value = value
+	return f(r, p)
 }
 
 // Partitions describes the partitions of a topic to a Partitioner.
-type Partitions struct{ topic *accumulator.Topic }
+type Partitions struct {
+	topic  *accumulator.Topic
+	record Record // for a PartitionerFunc
+}
 
 // Count returns the number of partitions, including those without a leader.
 func (p Partitions) Count() int { return len(p.topic.CurrentPartitions()) }

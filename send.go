@@ -339,10 +339,7 @@ func (p *Producer) choosePartition(ctx context.Context, route *pipeline.Route, r
 // callPartitioner calls the application's partitioner. A panic becomes the error of the record.
 func (p *Producer) callPartitioner(route *pipeline.Route, r *Record) (n int32, err error) {
 	defer p.recoverAsError("Config.Partitioner", &err)
-	if f, ok := p.settings.Partitioner.(PartitionerFunc); ok {
-		return f(*r, Partitions{route.Topic})
-	}
-	return p.settings.Partitioner.Partition(r.Topic, r.Key, r.Value, Partitions{route.Topic})
+	return p.settings.Partitioner.Partition(r.Topic, r.Key, r.Value, Partitions{topic: route.Topic, record: *r})
 }
 
 // rejectRecord returns the error for a record that was not accepted. Such a record is certainly not in the log.

@@ -196,6 +196,32 @@ func TestAPartitionerFuncSeesTheWholeRecord(t *testing.T) {
 	})
 }
 
+// byTenant passes only the key's first byte on to another partitioner.
+type byTenant struct{ next omnibus.Partitioner }
+
+func (b byTenant) Partition(topic string, key, value []byte, p omnibus.Partitions) (int32, error) {
+	return b.next.Partition(topic, key[:1], value, p)
+}
+
+func TestAPartitionerFuncInsideAnotherPartitionerSeesTheHeaders(t *testing.T) {
+	var seen omnibus.Record
+	inner := omnibus.PartitionerFunc(func(r omnibus.Record, _ omnibus.Partitions) (int32, error) {
+		seen = r
+		return 0, nil
+	})
+
+	inBubble(t, 4, omnibus.Config{Partitioner: byTenant{inner}}, func(r *rig) {
+		sent := omnibus.Record{Topic: "t", Key: []byte("a17"), Headers: []omnibus.Header{{Key: "region", Value: []byte("eu")}}, Tag: 7}
+		r.send(sent)
+
+		want := sent
+		want.Key = []byte("a")
+		if !reflect.DeepEqual(seen, want) {
+			t.Errorf("the inner partitioner saw %+v, want %+v", seen, want)
+		}
+	})
+}
+
 func TestWhatIsWrongWithAPartitionerRefusesTheRecord(t *testing.T) {
 	broken := errors.New("no idea")
 	for name, c := range map[string]struct {
