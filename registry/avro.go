@@ -19,14 +19,11 @@ import (
 // converted as in github.com/twmb/avro. A field of T that the schema does not have is an error, because its value would be
 // lost. Tag such a field `avro:"-"`.
 func Avro[T any](c *Client, with ...Option) serde.Serializer[T] {
-	return newSerializer(c, avroFormat[T]{new(lazy[avroSchemas])}, with)
+	return newSerializer(c, avroFormat[T]{new(lazy[*avro.Schema])}, with)
 }
 
 // avroFormat writes Go values.
-type avroFormat[T any] struct{ schemas *lazy[avroSchemas] }
-
-// avroSchemas are made from a Go type: its schema, and the one for Schema.legacy.
-type avroSchemas struct{ current, legacy *avro.Schema }
+type avroFormat[T any] struct{ derived *lazy[*avro.Schema] }
 
 func (avroFormat[T]) cacheKey(T) any { return nil }
 
@@ -38,23 +35,19 @@ func (f avroFormat[T]) recordName(_ T, o *options) (string, error) {
 		}
 		return tree.name, nil
 	}
-	made, err := f.deriveSchemas()
+	schema, err := f.deriveSchema()
 	if err != nil {
 		return "", err
 	}
-	return made.current.Root().Name, nil
+	return schema.Root().Name, nil
 }
 
 func (f avroFormat[T]) schemaFromType(_ context.Context, _ *Client, _ T, o *options, _ bool) (*Schema, error) {
-	made, err := f.deriveSchemas()
+	schema, err := f.deriveSchema()
 	if err != nil {
 		return nil, err
 	}
-	s, err := renameSchema(made.current, o)
-	if err == nil && made.legacy.String() != made.current.String() {
-		s.legacy, err = renameSchema(made.legacy, o)
-	}
-	return s, err
+	return renameSchema(schema, o)
 }
 
 // renameSchema returns the schema, with the name that [Message] gives it.
@@ -70,26 +63,24 @@ func renameSchema(schema *avro.Schema, o *options) (*Schema, error) {
 	return &Schema{Type: TypeAvro, Text: schema.String()}, nil
 }
 
-// deriveSchemas makes the schemas of T. T is wrapped in a struct, because the type of a field may be any type.
-func (f avroFormat[T]) deriveSchemas() (avroSchemas, error) {
-	return f.schemas.get(func() (made avroSchemas, err error) {
+// deriveSchema makes the schema of T. T is wrapped in a struct, because the type of a field may be any type.
+func (f avroFormat[T]) deriveSchema() (*avro.Schema, error) {
+	return f.derived.get(func() (*avro.Schema, error) {
 		type holder struct {
 			Value T `avro:"value"`
 		}
 		around, err := avro.SchemaFor[holder](avro.WithName("holder"))
 		if err != nil {
-			return made, fmt.Errorf("registry: no Avro schema for %v: %w: provide one with OwnSchema", reflect.TypeFor[T](), err)
+			return nil, fmt.Errorf("registry: no Avro schema for %v: %w: provide one with OwnSchema", reflect.TypeFor[T](), err)
 		}
+
 		node := &around.Root().Fields[0].Type
 		if node.Type == "union" && reflect.TypeFor[T]().Kind() == reflect.Pointer {
 			node = &node.Branches[len(node.Branches)-1]
 		}
-		if made.legacy, err = node.Schema(); err != nil {
-			return made, err
-		}
+
 		durationsAsLongs(node, reflect.TypeFor[T](), "")
-		made.current, err = node.Schema()
-		return made, err
+		return node.Schema()
 	})
 }
 

@@ -61,21 +61,6 @@ func TestATypeMayGetFields(t *testing.T) {
 	}
 }
 
-// Earlier versions of this package made schemas with which the registry accepts no other version, or which lack newer parts.
-func TestASubjectGoesOnWithTheEarlierSchemaOfItsType(t *testing.T) {
-	client, m := strict(t), serde.Meta{Context: t.Context(), Topic: "t"}
-	earlier, err := client.Register(t.Context(), "t-value", &registry.Schema{Type: registry.TypeJSONSchema,
-		Text: `{"$schema":"http://json-schema.org/draft-07/schema#","properties":{"name":{"type":"string"}},"title":"inner","type":"object"}`})
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, with := range []registry.Option{registry.UseOwn(), registry.RegisterOwn()} {
-		if out, err := registry.JSONSchema[inner](client, with)(nil, m, inner{"x"}); err != nil || int(out[4]) != earlier.ID {
-			t.Errorf("% x, %v, want schema %d", out, err, earlier.ID)
-		}
-	}
-}
-
 func TestAPointerToWhatMayBeNullMayBeNil(t *testing.T) {
 	type lists struct {
 		Names *[]string       `json:"names"`

@@ -14,16 +14,7 @@ import (
 // support. Additional properties are forbidden, as in Java's schemas: otherwise a registry rejects a later version with another
 // property.
 func jsonSchemaOf(t reflect.Type, title string) (*Schema, error) {
-	s, err := generateSchema(t, title, false)
-	if err == nil {
-		s.legacy, err = generateSchema(t, title, true)
-	}
-	return s, err
-}
-
-// generateSchema returns the schema for a type, or the one for Schema.legacy.
-func generateSchema(t reflect.Type, title string, earlier bool) (*Schema, error) {
-	d := schemaGenerator{legacy: earlier, definitions: make(map[string]any), names: make(map[reflect.Type]string)}
+	d := schemaGenerator{definitions: make(map[string]any), names: make(map[reflect.Type]string)}
 	top, err := d.typeSchema(t)
 	if err != nil {
 		return nil, fmt.Errorf("registry: no JSON Schema for %v: %w: provide one with OwnSchema", t, err)
@@ -55,7 +46,6 @@ const definitionsPath = "#/definitions/"
 
 // schemaGenerator makes schemas. Each struct becomes a definition.
 type schemaGenerator struct {
-	legacy      bool // additional properties are allowed, and null may be in two places
 	definitions map[string]any
 	names       map[reflect.Type]string
 	recursive   map[string]bool // definitions that are used recursively, or more than once
@@ -99,7 +89,7 @@ func (d *schemaGenerator) typeSchema(t reflect.Type) (map[string]any, error) {
 // nullableSchema returns a schema for the type or null.
 func (d *schemaGenerator) nullableSchema(t reflect.Type) (map[string]any, error) {
 	inner, err := d.typeSchema(t)
-	if err != nil || len(inner) == 0 || acceptsNull(inner) && !d.legacy {
+	if err != nil || len(inner) == 0 || acceptsNull(inner) {
 		return inner, err
 	}
 	return map[string]any{"oneOf": []any{map[string]any{"type": "null"}, inner}}, nil
@@ -150,9 +140,7 @@ func (d *schemaGenerator) structReference(t reflect.Type) (map[string]any, error
 	properties, definition := make(map[string]any), make(map[string]any)
 	d.definitions[name] = definition
 	definition["type"], definition["properties"] = "object", properties
-	if !d.legacy {
-		definition["additionalProperties"] = false
-	}
+	definition["additionalProperties"] = false
 	if err := d.addProperties(t, properties); err != nil {
 		return nil, err
 	}

@@ -39,7 +39,6 @@ type Schema struct {
 	GUID string
 
 	contract dataContract
-	legacy   *Schema // the schema that earlier versions of this package made for the same Go type, or nil
 
 	// Parsed forms of Text, each made when it is first needed.
 	parsedAvro   lazy[*avro.Schema]

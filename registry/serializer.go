@@ -170,13 +170,7 @@ func (s *serializer[T]) selectSchema(ctx context.Context, o *options, at encoder
 		if o.use == useOwn {
 			ask = s.client.lookupSchema
 		}
-		found, err := ask(ctx, subject, own)
-		if err != nil && own.legacy != nil && !errors.Is(err, ErrUnreachable) { // the subject may have the earlier schema
-			if known, lookupErr := s.client.lookupSchema(ctx, subject, own.legacy); lookupErr == nil {
-				return known, nil
-			}
-		}
-		return prefixLookupError(found, err)
+		return prefixLookupError(ask(ctx, subject, own))
 	default:
 		found, err := s.client.fetchLatest(ctx, subject)
 		if errors.Is(err, ErrNotFound) {
