@@ -38,6 +38,11 @@ type Relay struct {
 	generation atomic.Int64
 	// orderWarning outlasts leases, so that it is logged once.
 	orderWarning sync.Once
+	// polls are the calls of Backlog.
+	polls struct {
+		sync.Mutex
+		history pollHistory
+	}
 }
 
 const (

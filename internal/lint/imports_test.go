@@ -34,6 +34,10 @@ var layers = []layer{
 		mustNotUse: []string{"internal/cluster", "internal/journal", "internal/checkpoint"},
 	},
 	{
+		reason:   "a program with metrics may have no outbox",
+		packages: []string{"metrics"}, mustNotUse: []string{"sqloutbox"},
+	},
+	{
 		reason:   "a judge shares no code with what it judges",
 		packages: []string{"internal/sim/model", "internal/sim/check"}, mustNotUse: []string{"..."},
 	},

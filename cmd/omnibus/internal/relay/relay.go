@@ -136,16 +136,16 @@ func Run(ctx context.Context, f *cli.Factory, o *Options) (err error) {
 // watch lets the service report on a relay, until ctx ends. The table's status is queried only for --metrics.
 func (o *Options) watch(ctx context.Context, s *service.Service, r *sqloutbox.Relay) {
 	r.Config.Trace = &omnibus.Trace{DataLost: s.OnDataLost}
-	status := func() (sqloutbox.Status, error) { return sqloutbox.Status{}, nil }
+	backlog := func() (rows, rejected int64, err error) { return 0, 0, nil }
 	if o.Observe.Metrics != "" {
 		collector := metrics.NewRelayCollector(ctx, r)
 		s.Register(collector)
-		status = collector.Status
+		backlog = collector.Backlog
 	}
 	s.SetLiveProducer(r.Producer)
 	s.Watch(func() service.State {
-		table, err := status()
+		rows, rejected, err := backlog()
 		producer := r.Producer()
-		return service.State{Producer: producer, Standby: producer == nil, Backlog: table.Rows, Rejected: table.Refused, DatabaseErr: err}
+		return service.State{Producer: producer, Standby: producer == nil, Backlog: rows, Rejected: rejected, DatabaseErr: err}
 	})
 }

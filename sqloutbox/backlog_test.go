@@ -1,10 +1,8 @@
-package metrics
+package sqloutbox
 
 import (
 	"testing"
 	"time"
-
-	"github.com/omnibus-kafka/omnibus/sqloutbox"
 )
 
 func TestARowsAgeDoesNotCountFromAnOlderTimestamp(t *testing.T) {
@@ -23,16 +21,16 @@ func TestARowsAgeDoesNotCountFromAnOlderTimestamp(t *testing.T) {
 		{"ids were set back", 130, 1, 2, 128, 128},
 		{"polls from before that do not count", 135, 31, 31, 10, 130},
 	} {
-		status := sqloutbox.Status{LastID: poll.last, Oldest: &sqloutbox.Row{ID: poll.oldest, CreatedAt: new(time.Unix(poll.timestamp, 0))}}
+		status := Status{LastID: poll.last, Oldest: &Row{ID: poll.oldest, CreatedAt: new(time.Unix(poll.timestamp, 0))}}
 		if since := history.add(time.Unix(poll.at, 0), &status).Unix(); since != poll.since {
 			t.Errorf("%s: since %d, want %d", poll.why, since, poll.since)
 		}
 	}
-	committed := sqloutbox.Status{LastID: 31, Oldest: &sqloutbox.Row{ID: 31, CommittedAt: new(time.Unix(133, 0))}}
+	committed := Status{LastID: 31, Oldest: &Row{ID: 31, CommittedAt: new(time.Unix(133, 0))}}
 	if since := history.add(time.Unix(137, 0), &committed).Unix(); since != 133 {
 		t.Errorf("a row with the time of its commit: since %d, want 133", since)
 	}
-	if since := history.add(time.Unix(140, 0), new(sqloutbox.Status)); !since.IsZero() || len(history) != 1 {
+	if since := history.add(time.Unix(140, 0), new(Status)); !since.IsZero() || len(history) != 1 {
 		t.Errorf("an empty table: since %v, with %d polls", since, len(history))
 	}
 }
