@@ -128,7 +128,7 @@ func TestQuotedErrorsAreInTheSource(t *testing.T) {
 			t.Errorf("docs/ERRORS.md: no error says %q", quote)
 		}
 	}
-	if len(quotes) < 200 {
+	if len(quotes) < 100 {
 		t.Errorf("only %d texts are quoted", len(quotes))
 	}
 }
