@@ -13,7 +13,9 @@ const FloorName = "floor"
 
 func floorFactory() Factory {
 	return Factory{Name: FloorName, Version: "-", Open: openFloor, Declines: func(w workload.Workload) string {
-		if w.Codec != "none" || w.TLS || w.Defaults || w.Kafka || w.Network != nil || w.Strain != nil || w.Closures || w.Drive != workload.Throughput && !w.Steady {
+		hasFeatures := w.Codec != "none" || w.TLS || w.Defaults || w.Closures
+		waits := w.Drive != workload.Throughput && !w.Steady
+		if hasFeatures || waits || !w.UsesIdealBroker() {
 			return "the floor has no codecs, no TLS, no defaults, one callback, one broker near by and nobody who waits"
 		}
 		return ""

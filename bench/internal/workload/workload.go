@@ -272,8 +272,11 @@ func (w *Workload) setDefaults() {
 
 // RankedByCPU reports whether clients are compared by CPU time for each record at full speed, on a broker that responds at once.
 func (w *Workload) RankedByCPU() bool {
-	return !w.Kafka && w.Network == nil && w.Strain == nil && !w.Steady
+	return w.UsesIdealBroker() && !w.Steady
 }
+
+// UsesIdealBroker reports whether the load goes to a broker that is near, and responds at once.
+func (w *Workload) UsesIdealBroker() bool { return !w.Kafka && w.Network == nil && w.Strain == nil }
 
 // UsesLocalKafka reports whether the load goes to the cluster of three nodes.
 func (w *Workload) UsesLocalKafka() bool { return w.Kafka && w.Network == nil }

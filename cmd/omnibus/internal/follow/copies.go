@@ -95,7 +95,8 @@ func isCopy(f *file, p *placement) bool {
 
 // isUnfinishedCorrection serves an editor that is still writing the corrected file, while the old one is open.
 func isUnfinishedCorrection(f *file, p *placement) bool {
-	return p.mayBeCorrectedIn(f) && p.file != nil && p.file.role == moved && p.file.beginsWith(f)
+	oldIsOpen := p.file != nil && p.file.role == moved
+	return oldIsOpen && p.mayBeCorrectedIn(f) && p.file.beginsWith(f)
 }
 
 // isKnownCopy serves copies that outlast their original's name. One that was seen earlier stays a copy while the stream has its text, or

@@ -31,7 +31,8 @@ func (f *follower) endingOf(s *stream, now time.Time) (e ending, soon bool) {
 	rest := now.Sub(s.changed)
 	needed, canFinish := f.restToFinish(s)
 	hasRested := needed == 0 || rest >= needed
-	if canFinish && hasRested && f.showsItsEnd(s) && !s.file.hasOtherSize() {
+	isDue := canFinish && hasRested
+	if isDue && f.showsItsEnd(s) && !s.file.hasOtherSize() {
 		return final, false
 	}
 

@@ -203,7 +203,8 @@ func (f *diskFile) readVersion(known []version, wasGrowing bool) error {
 	f.status = statOpen(f.handle.File)
 	f.Size, f.Modified, f.ID.Born = f.status.size, f.status.modified, nanos(sysfile.CreationTimeOfOpen(f.handle.File))
 	for _, v := range known {
-		if v.Packed && f.mayUnpack() && v.ID == f.ID && v.Size == f.Size && v.Modified == f.Modified {
+		unchanged := v.ID == f.ID && v.Size == f.Size && v.Modified == f.Modified
+		if unchanged && v.Packed && f.mayUnpack() {
 			f.version = v
 			return nil
 		}

@@ -10,27 +10,35 @@ import (
 // isResting reports whether a file is a complete archive that was last written long ago. Its folder shows if it is renamed or deleted,
 // so it is not polled. listing.renew notices other changes.
 func (f *diskFile) isResting(now time.Time) bool {
-	if f == nil || f.role != rotated || !f.Packed || f.broken != nil {
+	if f == nil {
 		return false
 	}
-	return now.Sub(time.Unix(0, f.Modified)) > patience
+	isCompleteArchive := f.role == rotated && f.Packed && f.broken == nil
+	return isCompleteArchive && now.Sub(time.Unix(0, f.Modified)) > patience
 }
 
 // soleChange returns the stream of the live file if nothing else has changed or needs attention, or nil.
 func (l *log) soleChange(entries []entry) *stream {
 	isOrderly := !l.mustDecide && !l.wait && !l.hasBacklog
-	if !isOrderly || len(entries) < 2 || len(entries) != len(l.entries) || len(l.streams) == 0 {
+	hasAsManyRotations := len(entries) >= 2 && len(entries) == len(l.entries)
+	if !isOrderly || !hasAsManyRotations || len(l.streams) == 0 {
 		return nil
 	}
+
 	s := l.streams[len(l.streams)-1]
 	isActive := s.Growing || entries[0].status.size > l.entries[0].status.size
 	if !isActive || !slices.Equal(entries[1:], l.entries[1:]) {
 		return nil
 	}
 
+	isLive := s.Role == live && entries[0].role == live
+	isSameFile := s.file != nil && s.Path == entries[0].path && s.file.status.inode == entries[0].status.inode
+	if !isLive || !isSameFile || !s.Newest {
+		return nil
+	}
+
 	needsLook := func(f *diskFile) bool { return f.role == moved || f.broken != nil || f.isPreallocated() }
-	isLive := s.file != nil && s.Role == live && entries[0].role == live && s.Path == entries[0].path && s.file.status.inode == entries[0].status.inode
-	if !isLive || !s.Newest || len(s.Copies) > 0 || slices.ContainsFunc(l.files, needsLook) {
+	if len(s.Copies) > 0 || slices.ContainsFunc(l.files, needsLook) {
 		return nil
 	}
 	return s
