@@ -72,6 +72,9 @@ end $do$;
 // The trigger leaves a row alone that has a time of commit, because it was restored or has moved to another partition. It finds its row by
 // ctid, because a search in an index makes serializable transactions fail. An outbox's statistics often say that it is empty, so
 // scans are turned off. The function runs as the table's owner, so that applications need only the right to insert.
+//
+// The table's own triggers inherit the function's search path, so that has the schemas of this session. It leaves out those in which
+// everybody may create objects, since such an object would run with the owner's rights.
 const postgresApplyOrder = `
 -- Events get their numbers as their transactions commit, unless the order of inserts was chosen.
 do $do$ declare
@@ -80,6 +83,10 @@ do $do$ declare
   has_columns boolean := ` + postgresHasNumberColumns + `;
   serial_column text := (select case when has_view then 'omnibus_id' else 'id' end from {_relay});
   assignments text := 'omnibus_committed_at = statement_timestamp(), omnibus_id = ';
+  schemas name[] := current_schemas(false);
+  trusted name[] := array(select s from unnest(schemas) s where s !~ '^pg_' and not has_schema_privilege('public', s, 'create'));
+  path text := array_to_string(array(select quote_ident(s) from unnest('pg_catalog'::name || trusted || 'pg_temp'::name) s), ', ');
+  needs_path regprocedure;
 begin
   perform set_config('lock_timeout', '2s', true); -- inserts wait while this waits
   if ` + postgresSavedOrder + ` = 'insert' then
@@ -112,14 +119,23 @@ begin
     assignments := assignments || 'default';
   elsif pg_get_serial_sequence(outbox.oid::regclass::text, serial_column) is not null then
     assignments := assignments || format(
-      'nextval(pg_get_serial_sequence(coalesce(pg_partition_root(tableoid), tableoid::regclass)::text, %L))', serial_column);
+      'nextval(pg_get_serial_sequence(coalesce(pg_partition_root(tableoid::regclass), tableoid::regclass)::text, %L)::regclass)', serial_column);
   else
     raise 'its column % has no sequence of its own: execute "alter sequence ... owned by", or choose --order insert', serial_column;
+  end if;
+  if exists (select from unnest(schemas) s where s !~ '^pg_' and s <> all (trusted)) then
+    needs_path := (select min(tgfoid) from pg_trigger join pg_proc p on p.oid = tgfoid
+      where tgrelid = outbox.oid and not tgisinternal and tgtype & 16 > 0 and tgattr = '' and prolang not in (12, 13) -- on any update; not in C
+        and not exists (select from unnest(proconfig) setting where setting like 'search_path=%'));
+  end if;
+  if needs_path is not null then
+    raise 'its trigger would not find its tables at commit: execute "alter function % set search_path from current", or choose --order insert',
+      needs_path;
   end if;
   update {table} set omnibus_committed_at = null where ctid = '(0,0)'; -- fails if the table is published without a replica identity
   execute format($create$
     create or replace function %s() returns trigger language plpgsql
-      security definer set search_path = pg_catalog, pg_temp set enable_seqscan = off
+      security definer set search_path = %6$s set enable_seqscan = off
     as $function$ declare
       target text;
       renumber text;
@@ -133,9 +149,9 @@ begin
       end if;
       -- The row is in a partition or in a renamed table, or its transaction has changed it.
       if (select pg_has_role(relowner, 'usage') from pg_class where oid = tg_relid) then
-        target := 'only ' || tg_relid::regclass;
+        target := 'only ' || tg_relid::regclass::text;
       else -- the rights to an outbox do not include direct access to its partitions
-        target := coalesce(pg_partition_root(tg_relid), tg_relid::regclass);
+        target := coalesce(pg_partition_root(tg_relid::regclass), tg_relid::regclass);
       end if;
       renumber := 'update ' || target || ' set ' || %4$L || ' where tableoid = $1';
       execute renumber || ' and ctid = $2' using tg_relid, new.ctid;
@@ -145,7 +161,7 @@ begin
       end if;
       return null;
     end $function$
-  $create$, {number function}, schema_name, outbox.relname, assignments, serial_column);
+  $create$, {number function}, schema_name, outbox.relname, assignments, serial_column, path);
   execute format('alter function %s() owner to %s', {number function}, outbox.relowner::regrole);
   revoke all on function {_number}() from public;
   if exists (select from ` + postgresNumberTriggers + `) then

@@ -144,6 +144,26 @@ func TestOrderCommit_KeepsTheIDThatAnInsertReturned(t *testing.T) {
 	}
 }
 
+// auditUpdates adds a trigger that names a table without its schema.
+const auditUpdates = `create table audit (at timestamptz);
+	create function audit() returns trigger language plpgsql as 'begin insert into audit values (now()); return new; end';
+	create trigger audit before update on omnibus_outbox for each row execute function audit();`
+
+func TestOrderCommit_LetsTheTablesOwnTriggersFindTheirTables(t *testing.T) {
+	t.Parallel()
+	o := newOutbox(t)
+	o.createInInsertOrder()
+	o.exec(auditUpdates + `revoke create on schema public from public`)
+	o.createWith(sqloutbox.CreateOptions{Order: sqloutbox.OrderCommit})
+
+	o.commitInReverse(insertRecord)
+
+	if audited := o.count(`audit`); audited != 3 {
+		t.Errorf("%d updates were audited, want 3", audited)
+	}
+	o.wantSent("1", "2", "3")
+}
+
 // A search in an index would make each transaction depend on the other.
 func TestOrderCommit_LetsSerializableTransactionsOverlap(t *testing.T) {
 	t.Parallel()
@@ -277,6 +297,7 @@ func TestCreate_ChangesNothingIfProgramsWouldSuffer(t *testing.T) {
 		"try again when that has ended": func(o *outbox) { o.beginWith(`select from omnibus_outbox`) },
 		"replica identity":              func(o *outbox) { o.exec(`create publication connector for all tables`) },
 		"no sequence of its own":        func(o *outbox) { o.exec(`alter table omnibus_outbox alter omnibus_id drop identity`) },
+		"set search_path from current":  func(o *outbox) { o.exec(auditUpdates + `grant create on schema public to public`) },
 	} {
 		o := &outbox{T: t, db: openOther(t, server)}
 		o.exec(table)
