@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/sim/pgtest"
 	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 	"github.com/omnibus-kafka/omnibus/sqloutbox"
@@ -51,10 +52,7 @@ func TestATableOfDebeziumIsRelayedAsItsRouterDid(t *testing.T) {
 			o.exec(`grant select, insert, update, delete on shop.outbox, shop.outbox_rows, shop.outbox_relay, shop.outbox_order,
 				shop.outbox_refused to relay`)
 			as := func(role string) *sql.DB {
-				db, err := sql.Open("postgres", strings.Replace(o.server.URL(), "test@", role+"@", 1))
-				if err != nil {
-					t.Fatal(err)
-				}
+				db := pgtest.Open(t, strings.Replace(o.server.URL(), "test@", role+"@", 1))
 				t.Cleanup(func() { db.Close() })
 				return db
 			}

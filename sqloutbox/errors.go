@@ -37,8 +37,8 @@ func isFatalDBError(err error) bool {
 // have no common interface for the number, so this is the text of go-sql-driver/mysql.
 var fatalMySQLErrors = regexp.MustCompile(`\bError (1044|1045|1046|1049|1054|1130|1142|1143|1146|1356|1449|1698|1820|1862|3118|3159|4151)\b`)
 
-// fatalErrorTexts are the errors for which SQLite, PgBouncer and lib/pq return no SQLSTATE.
-var fatalErrorTexts = regexp.MustCompile(`no such table|no such database|SSL is not enabled`)
+// fatalErrorTexts are the errors for which SQLite, PgBouncer, lib/pq and pgx return no SQLSTATE.
+var fatalErrorTexts = regexp.MustCompile(`no such table|no such database|SSL is not enabled|server refused TLS connection`)
 
 // sqlStateNoColumn is the SQLSTATE for a column that does not exist.
 const sqlStateNoColumn = "42703"

@@ -2,13 +2,11 @@ package sqloutbox_test
 
 import (
 	"bytes"
+	"context"
 	"database/sql"
 	"net"
 	"sync/atomic"
 	"testing"
-	"time"
-
-	"github.com/lib/pq"
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/sqloutbox"
@@ -25,13 +23,12 @@ func newFreezer() *freezer {
 	return &freezer{frozen: make(chan struct{}), thawed: make(chan struct{})}
 }
 
-func (f *freezer) Dial(network, address string) (net.Conn, error) {
-	return f.DialTimeout(network, address, 0)
-}
-
-func (f *freezer) DialTimeout(network, address string, timeout time.Duration) (net.Conn, error) {
-	conn, err := net.DialTimeout(network, address, timeout)
-	return &freezing{Conn: conn, by: f}, err
+func (f *freezer) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	conn, err := new(net.Dialer).DialContext(ctx, network, address)
+	if err != nil {
+		return nil, err
+	}
+	return &freezing{Conn: conn, by: f}, nil
 }
 
 type freezing struct {
@@ -41,7 +38,7 @@ type freezing struct {
 }
 
 func (c *freezing) Write(request []byte) (int, error) {
-	commits := bytes.Contains(request, []byte("COMMIT")) || bytes.Contains(request, []byte("commit and")) // Postgres, MySQL
+	commits := bytes.HasSuffix(request, pgxCommit) || bytes.Contains(request, []byte("commit and")) // Postgres, MySQL
 	if commits && c.removes && c.by.armed.CompareAndSwap(true, false) {
 		close(c.by.frozen)
 	}
@@ -66,13 +63,8 @@ func TestARelayThatFreezesWithinATransactionIsReplaced(t *testing.T) {
 			o := newOutbox(t)
 			o.create()
 			f := newFreezer()
-			connector, err := pq.NewConnector(o.server.URL())
-			if err != nil {
-				t.Fatal(err)
-			}
-			connector.Dialer(f)
 			healthy := o.db
-			o.db = sql.OpenDB(connector)
+			o.db = sql.OpenDB(o.server.Connector(f.dial))
 			defer o.db.Close()
 			o.exec(`insert into omnibus_outbox (topic, value) values ('orders', '0')`)
 			config := omnibus.Config{MaxRequestBytes: 4 << 20}

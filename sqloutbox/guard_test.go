@@ -11,6 +11,7 @@ import (
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/internal/sim/mysqltest"
+	"github.com/omnibus-kafka/omnibus/internal/sim/pgtest"
 	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/sqloutbox"
 )
@@ -109,10 +110,7 @@ func TestGuard_IsAddedToAnOlderTableOfPostgres(t *testing.T) {
 	o.exec(sqloutbox.DefaultTable.Schema(sqloutbox.LayoutDebezium), `drop function omnibus_outbox_guard cascade`, insertEvent("a"),
 		`create role relay login; grant select, insert, update, delete on all tables in schema public to relay`)
 	owner, log := o.db, new(logged)
-	db, err := sql.Open("postgres", strings.Replace(o.server.URL(), "test@", "relay@", 1))
-	if err != nil {
-		t.Fatal(err)
-	}
+	db := pgtest.Open(t, strings.Replace(o.server.URL(), "test@", "relay@", 1))
 	defer db.Close()
 	o.db = db
 	end := o.run(&sqloutbox.Relay{Config: omnibus.Config{Logger: slog.New(slog.NewTextHandler(log, nil))}})

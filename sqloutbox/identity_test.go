@@ -80,10 +80,7 @@ func openOther(t *testing.T, server *pgtest.Server) *sql.DB {
 	if _, err := first.Exec(`create database ` + name); err != nil {
 		t.Fatal(err)
 	}
-	db, err := sql.Open("postgres", strings.Replace(server.URL(), "/postgres?", "/"+name+"?", 1))
-	if err != nil {
-		t.Fatal(err)
-	}
+	db := pgtest.Open(t, strings.Replace(server.URL(), "/postgres?", "/"+name+"?", 1))
 	t.Cleanup(func() { db.Close() })
 	return db
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
 	"os"
 	"regexp"
 	"slices"
@@ -304,7 +303,7 @@ func (o *myOutbox) testFrozen() {
 	o.create()
 	f := newFreezer()
 	_, end := o.start(&sqloutbox.Relay{DB: o.account(func(c *mysql.Config) {
-		c.DialFunc = func(_ context.Context, network, address string) (net.Conn, error) { return f.Dial(network, address) }
+		c.DialFunc = f.dial
 	})})
 	f.armed.Store(true)
 	o.insert(o.db, "k", "1")

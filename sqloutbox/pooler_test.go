@@ -10,8 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lib/pq"
-
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/sqloutbox"
@@ -29,22 +27,21 @@ func (o *observer) Connect(ctx context.Context) (driver.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &observedConn{pqConn: conn.(pqConn), by: o}, nil
+	return &observedConn{pgxConn: conn.(pgxConn), by: o}, nil
 }
 
-// pqConn has the interfaces of lib/pq's connections, so that database/sql treats an observed connection in the same way.
-type pqConn interface {
+// pgxConn has the interfaces of pgx's connections, so that database/sql treats an observed connection in the same way.
+type pgxConn interface {
 	driver.Conn
 	driver.ConnBeginTx
 	driver.ExecerContext
 	driver.NamedValueChecker
 	driver.QueryerContext
 	driver.SessionResetter
-	driver.Validator
 }
 
 type observedConn struct {
-	pqConn
+	pgxConn
 	by     *observer
 	within bool // within a transaction
 }
@@ -61,16 +58,16 @@ func (c *observedConn) ExecContext(ctx context.Context, statement string, args [
 	if len(args) > 0 { // otherwise it is one message, and so a transaction
 		c.note(statement)
 	}
-	return c.pqConn.ExecContext(ctx, statement, args)
+	return c.pgxConn.ExecContext(ctx, statement, args)
 }
 
 func (c *observedConn) QueryContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Rows, error) {
 	c.note(query)
-	return c.pqConn.QueryContext(ctx, query, args)
+	return c.pgxConn.QueryContext(ctx, query, args)
 }
 
 func (c *observedConn) BeginTx(ctx context.Context, options driver.TxOptions) (driver.Tx, error) {
-	tx, err := c.pqConn.BeginTx(ctx, options)
+	tx, err := c.pgxConn.BeginTx(ctx, options)
 	c.within = err == nil
 	return observedTx{tx, c}, err
 }
@@ -94,11 +91,7 @@ func (t observedTx) Rollback() error {
 func TestEachStatementRunsInATransaction(t *testing.T) {
 	t.Parallel()
 	o := newOutbox(t)
-	connector, err := pq.NewConnector(o.server.URL())
-	if err != nil {
-		t.Fatal(err)
-	}
-	seen := &observer{Connector: connector}
+	seen := &observer{Connector: o.server.Connector(nil)}
 	healthy := o.db
 	o.db = sql.OpenDB(seen)
 	t.Cleanup(func() { o.db.Close() })

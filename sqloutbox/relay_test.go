@@ -14,7 +14,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lib/pq"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -294,28 +293,22 @@ func TestATransactionThatLastsKeepsItsPlaceInTheOrderOfAKey(t *testing.T) {
 	}
 }
 
-// lateCommits dials connections that delay the commits of changes, and their answers. So much can happen before other sessions
+// dialLate makes connections that delay the commits of changes, and their answers. So much can happen before other sessions
 // see a commit, and before the committing session knows of it.
-type lateCommits struct{ net.Dialer }
-
-func (d lateCommits) Dial(network, address string) (net.Conn, error) {
-	conn, err := d.Dialer.Dial(network, address)
-	return &lateConn{Conn: conn}, err
+func dialLate(ctx context.Context, network, address string) (net.Conn, error) {
+	conn, err := new(net.Dialer).DialContext(ctx, network, address)
+	if err != nil {
+		return nil, err
+	}
+	return &lateConn{Conn: conn}, nil
 }
 
-func (d lateCommits) DialTimeout(network, address string, timeout time.Duration) (net.Conn, error) {
-	d.Timeout = timeout
-	return d.Dial(network, address)
-}
+// pgxCommit is the end of the message with which pgx commits.
+var pgxCommit = []byte("commit\x00")
 
 func (o *outbox) commitLate() {
 	o.Helper()
-	connector, err := pq.NewConnector(o.server.URL())
-	if err != nil {
-		o.Fatal(err)
-	}
-	connector.Dialer(lateCommits{})
-	o.db = sql.OpenDB(connector)
+	o.db = sql.OpenDB(o.server.Connector(dialLate))
 	o.Cleanup(func() { o.db.Close() })
 }
 
@@ -326,7 +319,7 @@ type lateConn struct {
 }
 
 func (c *lateConn) Write(request []byte) (int, error) {
-	commits := bytes.Contains(request, []byte("COMMIT"))
+	commits := bytes.HasSuffix(request, pgxCommit)
 	late := commits && c.changes
 	c.changes = !commits && (c.changes || slices.ContainsFunc([]string{"insert into", "update ", "delete from"}, func(verb string) bool {
 		return bytes.Contains(request, []byte(verb))
@@ -427,10 +420,7 @@ func TestADatabaseThatWillNeverAnswerIsAnErrorAtTheStart(t *testing.T) {
 		"no TLS":           strings.Replace(server.URL(), "sslmode=disable", "sslmode=require", 1),
 		"no such table":    server.URL(),
 	} {
-		db, err := sql.Open("postgres", address)
-		if err != nil {
-			t.Fatal(err)
-		}
+		db := pgtest.Open(t, address)
 		defer db.Close()
 		ctx, cancel := context.WithTimeout(t.Context(), testutil.Timeout)
 		defer cancel()

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/sim/pgtest"
 	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/sqloutbox"
 )
@@ -16,10 +17,7 @@ import (
 func (o *outbox) asRelay() *sql.DB {
 	o.Helper()
 	o.exec(`create role relay login; grant select, insert, update, delete on all tables in schema public to relay`)
-	db, err := sql.Open("postgres", strings.Replace(o.server.URL(), "test@", "relay@", 1))
-	if err != nil {
-		o.Fatal(err)
-	}
+	db := pgtest.Open(o, strings.Replace(o.server.URL(), "test@", "relay@", 1))
 	o.Cleanup(func() { db.Close() })
 	return db
 }

@@ -6,7 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	_ "github.com/jackc/pgx/v5/stdlib" // database/sql's driver
+	_ "github.com/jackc/pgx/v5/stdlib" // database/sql's driver pgx
+	_ "github.com/lib/pq"              // and postgres
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/internal/sim/pgtest"
@@ -15,8 +16,8 @@ import (
 	"github.com/omnibus-kafka/omnibus/sqloutbox"
 )
 
-// TestARelayWithPgxWorksBehindAPoolerOrSaysWhatToSet runs a relay with each of pgx's modes for executing statements.
-func TestARelayWithPgxWorksBehindAPoolerOrSaysWhatToSet(t *testing.T) {
+// TestARelayWorksBehindAPoolerOrSaysWhatToSet runs a relay with lib/pq, and with each of pgx's modes for executing statements.
+func TestARelayWorksBehindAPoolerOrSaysWhatToSet(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Start(t)
 	db, err := sql.Open("pgx", server.URL())
@@ -29,9 +30,15 @@ func TestARelayWithPgxWorksBehindAPoolerOrSaysWhatToSet(t *testing.T) {
 	}
 	pooler := server.StartPooler("transaction", 4)
 	topics := kafkatest.Start(t, kafkatest.Topic("orders", 1))
-	for _, mode := range []string{"cache_statement", "cache_describe", "describe_exec", "exec", "simple_protocol"} {
+	for _, mode := range []string{"pq", "cache_statement", "cache_describe", "describe_exec", "exec", "simple_protocol"} {
 		t.Run(mode, func(t *testing.T) {
-			pooled, err := sql.Open("pgx", pooler.URL()+"&default_query_exec_mode="+mode)
+			driver := "pgx"
+			address := pooler.URL() + "&default_query_exec_mode=" + mode
+			if mode == "pq" {
+				driver = "postgres"
+				address = pooler.URL()
+			}
+			pooled, err := sql.Open(driver, address)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -65,5 +72,22 @@ func TestARelayWithPgxWorksBehindAPoolerOrSaysWhatToSet(t *testing.T) {
 				t.Error(err)
 			}
 		})
+	}
+}
+
+// lib/pq has no SQLSTATE for this error, so the relay knows it by its text.
+func TestARelayWithLibPQEndsIfTheServerHasNoTLS(t *testing.T) {
+	t.Parallel()
+	db, err := sql.Open("postgres", strings.Replace(pgtest.Start(t).URL(), "sslmode=disable", "sslmode=require", 1))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+
+	ctx, cancel := context.WithTimeout(t.Context(), testutil.Timeout)
+	defer cancel()
+	relay := &sqloutbox.Relay{DB: db, Config: omnibus.Config{Brokers: kafkatest.Start(t).Brokers()}}
+	if err := relay.Run(ctx); err == nil {
+		t.Error("the relay went on")
 	}
 }

@@ -73,9 +73,5 @@ func (p *Pooler) URL() string {
 // Open returns a database handle.
 func (p *Pooler) Open(t testing.TB) *sql.DB {
 	t.Helper()
-	db, err := sql.Open("postgres", p.URL())
-	if err != nil {
-		t.Fatal(err)
-	}
-	return db
+	return Open(t, p.URL())
 }

@@ -16,8 +16,6 @@ import (
 	"testing"
 	"time"
 
-	_ "github.com/lib/pq" // the driver for database/sql
-
 	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
@@ -160,7 +158,7 @@ func (s *Server) run() error {
 
 // waitReady waits until the server at url accepts connections.
 func (s *Server) waitReady(url string) error {
-	db, err := sql.Open("postgres", url)
+	db, err := open(url)
 	if err != nil {
 		return err
 	}
@@ -201,9 +199,5 @@ func (s *Server) URL() string {
 // Open returns a database handle.
 func (s *Server) Open() *sql.DB {
 	s.t.Helper()
-	db, err := sql.Open("postgres", s.URL())
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	return db
+	return Open(s.t, s.URL())
 }
