@@ -1,7 +1,7 @@
-# make test       for every change: the quick tests of the library, the command and the adapters and, with Java 17 and Maven, every
-#                 kind of record on real Kafka
-# make ci         what .ci/run adds for every commit: the linters, the race detector, all fixed seeds, the core on real Kafka, and
-#                 the relay, the agent and followed logs with real parts
+# make test       for every change: the quick tests of the library and the command and, with Java 17 and Maven, every kind of record
+#                 on real Kafka
+# make ci         what .ci/run adds for every commit: the quick tests of the adapters and of test/, the linters, the race detector, all
+#                 fixed seeds, the core on real Kafka, and the relay, the agent and followed logs with real parts
 # make test-all   make test, make ci, and the long tests
 # make test-NAME  one part of the long tests: see .ci/long.mk
 # make perf       the tests that measure time, CPU or memory, on a machine that does nothing else
@@ -26,6 +26,8 @@
 #              restores and edits them; on three real brokers, or with NODES=0 on omnibus serve
 # make release VERSION=v1.2.3   make vulnerabilities, make test-all and make perf, then make dist
 # make dist VERSION=v1.2.3      programs, packages and images of the commit that is checked out, into dist/: see docs/release.md
+# make tags VERSION=v1.2.3      tags that commit for the library and each adapter, and pushes the tags to REMOTE, by default origin
+# make upload VERSION=v1.2.3    uploads dist/ as a draft of a release on GitHub
 #
 # TESTFLAGS are added to go test, as in TESTFLAGS='-v -count=1'. docs/testing.md has the durations.
 
@@ -78,6 +80,7 @@ idle := $(if $(shell chrt --idle 0 true 2> /dev/null && echo yes),chrt --idle 0,
 # The linters are run by version, so that their dependencies are not ours.
 staticcheck := $(roomy) go run honnef.co/go/tools/cmd/staticcheck@v0.8.2 -tags perf
 revive := $(roomy) go run github.com/mgechev/revive@v1.17.1 -config .ci/revive.toml -set_exit_status
+actionlint := go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 
 # $(call steps,targets,variables) makes all targets, says how long each took, and fails if one of them did.
 steps = (failed=; for step in $(1); do began=$$SECONDS; $(MAKE) $$step $(2) || failed="$$failed $$step"; \
@@ -87,6 +90,7 @@ steps = (failed=; for step in $(1); do began=$$SECONDS; $(MAKE) $$step $(2) || f
 each = failed=; for dir in $(1); do (cd $$dir && $(2)) || failed="$$failed $$dir"; done; $(verdict)
 verdict = if [ -n "$$failed" ]; then echo "== failed:$$failed"; exit 1; fi
 
+REMOTE ?= origin
 FUZZTIME ?= 2m
 MINUTES ?= 5
 KILLS ?= 20
@@ -98,14 +102,10 @@ SECONDS ?= 0
 WHOLE ?= $(shell echo $$(( $(SEEDS) / 50 )))
 
 .PHONY: test check format quick quick-adapters quick-system round-trip ci test-all vet lint staticcheck race-packages race seeds kafka-core \
-  real-parts perf fuzz bench bench-quick sim sim-mutants chaos operators vulnerabilities release dist
+  real-parts perf fuzz bench bench-quick sim sim-mutants chaos operators vulnerabilities workflows version-check release dist tags upload
 
-# The system tests wait for brokers, so the adapters run beside them.
 test:
-	+@failed=; $(call steps,format quick) || failed=" packages"; \
-	$(call steps,quick-adapters) & beside=$$!; \
-	$(call steps,quick-system round-trip) || failed="$$failed system"; \
-	wait $$beside || failed="$$failed adapters"; $(verdict)
+	+@$(call steps,format quick round-trip)
 	@echo "== all passed"
 
 check: test
@@ -131,9 +131,12 @@ round-trip:
 # linters. That job's result does not count: with so little CPU time, a request to the module proxy can time out.
 ci:
 	+@$(idle) $(MAKE) -k race-packages vet staticcheck > /dev/null 2>&1 & caching=$$!; failed=; \
-	$(call steps,kafka-core real-parts seeds race) || failed=" tests"; \
+	$(call steps,quick-adapters) & beside=$$!; \
+	$(call steps,quick-system) || failed=" system"; \
+	wait $$beside || failed="$$failed adapters"; \
+	$(call steps,kafka-core real-parts seeds race) || failed="$$failed tests"; \
 	wait $$caching || true; \
-	$(call steps,vet staticcheck) || failed="$$failed linters"; $(verdict)
+	$(call steps,vet staticcheck workflows) || failed="$$failed linters"; $(verdict)
 	@echo "== all passed"
 
 test-all:
@@ -148,6 +151,9 @@ lint:
 
 staticcheck:
 	@$(call each,$(modules),$(staticcheck) ./...)
+
+workflows:
+	@$(actionlint)
 
 race-packages:
 	@$(if $(race),$(roomy) $(detector) go list -race -export -test -deps $(concurrent) > /dev/null)
@@ -220,8 +226,10 @@ vulnerabilities:
 	  echo "== vulnerabilities were NOT checked: the database could not be had"; \
 	else exit $$status; fi
 
-release:
+version-check:
 	@grep -qF 'const Version = "$(VERSION:v%=%)"' producer.go || { echo "VERSION is '$(VERSION)': want v and the Version of producer.go"; exit 1; }
+
+release: version-check
 	$(MAKE) vulnerabilities
 	CI=true $(MAKE) test-all
 	$(MAKE) perf
@@ -229,3 +237,13 @@ release:
 
 dist:
 	$(patched) go -C cmd/omnibus/release run . -version "$(VERSION)"
+
+# An adapter is a module, and Go finds its versions by tags that begin with its folder. It requires the library of the same version, so
+# all tags arrive together.
+tags := $(VERSION) $(addsuffix /$(VERSION),$(adapters))
+tags: version-check
+	for tag in $(tags); do git tag --annotate --message "omnibus $(VERSION)" "$$tag"; done
+	git push --atomic $(REMOTE) $(tags)
+
+upload: version-check
+	gh release create $(VERSION) --verify-tag --draft --title "omnibus $(VERSION)" --notes "See CHANGELOG.md." dist/*

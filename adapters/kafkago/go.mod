@@ -3,7 +3,7 @@ module github.com/omnibus-kafka/omnibus/adapters/kafkago
 go 1.26.0
 
 require (
-	github.com/omnibus-kafka/omnibus v0.0.0-20270109024211-a54029644b47
+	github.com/omnibus-kafka/omnibus v0.1.0
 	github.com/segmentio/kafka-go v0.4.47
 	github.com/twmb/franz-go v1.22.6
 	github.com/twmb/franz-go/pkg/kfake v0.0.0-20260918054303-01f206a7e32c

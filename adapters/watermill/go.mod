@@ -6,8 +6,8 @@ require (
 	github.com/IBM/sarama v1.50.2
 	github.com/ThreeDotsLabs/watermill v1.4.3
 	github.com/ThreeDotsLabs/watermill-kafka/v3 v3.0.6
-	github.com/omnibus-kafka/omnibus v0.0.0-20270109024211-a54029644b47
-	github.com/omnibus-kafka/omnibus/adapters/sarama v0.0.0-20270109024211-a54029644b47
+	github.com/omnibus-kafka/omnibus v0.1.0
+	github.com/omnibus-kafka/omnibus/adapters/sarama v0.1.0
 	github.com/rcrowley/go-metrics v0.0.0-20250401214520-65e299d6c5c9
 )
 

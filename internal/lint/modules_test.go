@@ -3,6 +3,7 @@ package lint
 import (
 	"encoding/json"
 	"fmt"
+	"os"
 	"os/exec"
 	"path"
 	"path/filepath"
@@ -76,10 +77,15 @@ type module struct {
 	Module struct {
 		Path string
 	}
-	Require []struct{ Path, Version string }
+	Require []requirement
 	Replace []struct {
 		Old struct{ Path string }
 	}
+}
+
+type requirement struct {
+	Path, Version string
+	Indirect      bool
 }
 
 // readModule reads the go.mod of a directory.
@@ -99,7 +105,8 @@ func readModule(t *testing.T, dir string) module {
 func TestTheSystemTestsRequireTheLibrarysVersions(t *testing.T) {
 	theirs := readModule(t, "test").Require
 	for _, r := range readModule(t, ".").Require {
-		if slices.Contains(libraryModules(), r.Path) && !slices.Contains(theirs, r) {
+		isSame := func(other requirement) bool { return other.Path == r.Path && other.Version == r.Version }
+		if slices.Contains(libraryModules(), r.Path) && !slices.ContainsFunc(theirs, isSame) {
 			t.Errorf("test/go.mod does not require %s %s, as go.mod does", r.Path, r.Version)
 		}
 	}
@@ -172,4 +179,52 @@ func TestModuleRulesCanFail(t *testing.T) {
 	wants(t, dependencyComplaints(all), "")
 	wants(t, dependencyComplaints(all[1:]), "depends on")
 	wants(t, dependencyComplaints(append(all, dependency{"github.com/twmb/franz-go", "github.com/twmb/franz-go/pkg/kgo"})), "must not use")
+}
+
+// A release tags one commit for all modules: see docs/release.md.
+func TestAdaptersRequireTheVersionOfTheRelease(t *testing.T) {
+	producer, err := os.ReadFile(filepath.Join(root(t), "producer.go"))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	checked := 0
+	for _, file := range texts(t) {
+		if isAdapter, _ := path.Match("adapters/*/go.mod", file.path); !isAdapter {
+			continue
+		}
+		for _, r := range readModule(t, path.Dir(file.path)).Require {
+			if !strings.HasPrefix(r.Path, modulePath) {
+				continue
+			}
+			checked++
+			declaration := fmt.Sprintf("const Version = %q", strings.TrimPrefix(r.Version, "v"))
+			if !strings.Contains(string(producer), declaration) {
+				t.Errorf("%s requires %s %s: want the Version of producer.go", file.path, r.Path, r.Version)
+			}
+		}
+	}
+	if checked == 0 {
+		t.Error("no adapter requires the library")
+	}
+}
+
+// Each requirement may raise a version in the programs that import the library.
+func TestNoModuleIsRequiredOnlyForTests(t *testing.T) {
+	var imported []string
+	for _, s := range sources(t) {
+		if anyMatches(testSupport, s.dir()) || anyMatches([]string{"adapters/..."}, s.dir()) {
+			continue
+		}
+		for _, spec := range s.file.Imports {
+			imported = append(imported, strings.Trim(spec.Path.Value, `"`))
+		}
+	}
+
+	for _, r := range readModule(t, ".").Require {
+		isOfModule := func(pkg string) bool { return anyMatches([]string{r.Path + "/..."}, pkg) }
+		if !r.Indirect && !slices.ContainsFunc(imported, isOfModule) {
+			t.Errorf("only tests import %s: move them to the module in test/", r.Path)
+		}
+	}
 }
