@@ -74,7 +74,7 @@ end $do$;
 // scans are turned off. The function runs as the table's owner, so that applications need only the right to insert.
 //
 // The table's own triggers inherit the function's search path, so that has the schemas of this session. It leaves out those in which
-// everybody may create objects, since such an object would run with the owner's rights.
+// a role without the owner's rights may create objects, since these would run as the owner.
 const postgresApplyOrder = `
 -- Events get their numbers as their transactions commit, unless the order of inserts was chosen.
 do $do$ declare
@@ -83,9 +83,12 @@ do $do$ declare
   has_columns boolean := ` + postgresHasNumberColumns + `;
   serial_column text := (select case when has_view then 'omnibus_id' else 'id' end from {_relay});
   assignments text := 'omnibus_committed_at = statement_timestamp(), omnibus_id = ';
-  schemas name[] := current_schemas(false);
-  trusted name[] := array(select s from unnest(schemas) s where s !~ '^pg_' and not has_schema_privilege('public', s, 'create'));
-  path text := array_to_string(array(select quote_ident(s) from unnest('pg_catalog'::name || trusted || 'pg_temp'::name) s), ', ');
+  schemas name[] := array(select s from pg_catalog.unnest(current_schemas(false)) s where s !~ '^pg_');
+  untrusted name[] := array(select s from pg_catalog.unnest(schemas) s where has_schema_privilege('public', s::text, 'create') or exists (
+    select from pg_roles r where has_schema_privilege(r.oid, s::text, 'create') and rolname !~ '^pg_'
+      and not pg_has_role(r.oid, outbox.relowner, 'member')));
+  path text := 'pg_catalog, ' ||
+    coalesce((select string_agg(quote_ident(s::text) || ', ', '') from pg_catalog.unnest(schemas) s where s <> all (untrusted)), '') || 'pg_temp';
   needs_path regprocedure;
 begin
   perform set_config('lock_timeout', '2s', true); -- inserts wait while this waits
@@ -123,14 +126,14 @@ begin
   else
     raise 'its column % has no sequence of its own: execute "alter sequence ... owned by", or choose --order insert', serial_column;
   end if;
-  if exists (select from unnest(schemas) s where s !~ '^pg_' and s <> all (trusted)) then
+  if untrusted[1] is not null then
     needs_path := (select min(tgfoid) from pg_trigger join pg_proc p on p.oid = tgfoid
       where tgrelid = outbox.oid and not tgisinternal and tgtype & 16 > 0 and tgattr = '' and prolang not in (12, 13) -- on any update; not in C
-        and not exists (select from unnest(proconfig) setting where setting like 'search_path=%'));
+        and not exists (select from pg_catalog.unnest(proconfig) setting where setting like 'search_path=%'));
   end if;
   if needs_path is not null then
-    raise 'its trigger would not find its tables at commit: execute "alter function % set search_path from current", or choose --order insert',
-      needs_path;
+    raise 'its trigger will run as the table''s owner, and may not search the schema %, in which other roles can create objects: name the schemas '
+      'in the function, and execute "alter function % set search_path = pg_catalog, pg_temp"; or choose --order insert', untrusted[1], needs_path;
   end if;
   update {table} set omnibus_committed_at = null where ctid = '(0,0)'; -- fails if the table is published without a replica identity
   execute format($create$

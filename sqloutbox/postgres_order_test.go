@@ -297,7 +297,7 @@ func TestCreate_ChangesNothingIfProgramsWouldSuffer(t *testing.T) {
 		"try again when that has ended": func(o *outbox) { o.beginWith(`select from omnibus_outbox`) },
 		"replica identity":              func(o *outbox) { o.exec(`create publication connector for all tables`) },
 		"no sequence of its own":        func(o *outbox) { o.exec(`alter table omnibus_outbox alter omnibus_id drop identity`) },
-		"set search_path from current":  func(o *outbox) { o.exec(auditUpdates + `grant create on schema public to public`) },
+		"may not search the schema":     func(o *outbox) { o.exec(auditUpdates + `create role app; grant create on schema public to app`) },
 	} {
 		o := &outbox{T: t, db: openOther(t, server)}
 		o.exec(table)
