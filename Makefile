@@ -36,6 +36,9 @@ SHELL := bash
 .DELETE_ON_ERROR:
 MAKEFLAGS += --no-print-directory
 
+# Debian installs logrotate, PgBouncer and MariaDB's server where only root looks for programs.
+export PATH := $(PATH)$(if $(wildcard /etc/debian_version),:/usr/sbin)
+
 submodules := $(patsubst %/go.mod,%,$(wildcard */go.mod */*/go.mod */*/*/go.mod))
 modules := . $(submodules)
 adapters := $(filter adapters/%,$(modules))
@@ -238,12 +241,13 @@ release: version-check
 dist:
 	$(patched) go -C cmd/omnibus/release run . -version "$(VERSION)"
 
-# An adapter is a module, and Go finds its versions by tags that begin with its folder. It requires the library of the same version, so
-# all tags arrive together.
-tags := $(VERSION) $(addsuffix /$(VERSION),$(adapters))
+# An adapter is a module, and Go finds its versions by tags that begin with its folder. Each tag is pushed after those that it requires,
+# and alone: GitHub starts no workflow for a push of more than three. A tag that an earlier run has made is kept.
 tags: version-check
-	for tag in $(tags); do git tag --annotate --message "omnibus $(VERSION)" "$$tag"; done
-	git push --atomic $(REMOTE) $(tags)
+	for tag in $(VERSION) $(addsuffix /$(VERSION),$(sort $(adapters))); do \
+	  git tag --points-at HEAD | grep -xF "$$tag" > /dev/null || git tag --annotate --message "omnibus $(VERSION)" "$$tag"; \
+	  git push $(REMOTE) "$$tag"; \
+	done
 
 upload: version-check
 	gh release create $(VERSION) --verify-tag --draft --title "omnibus $(VERSION)" --notes "See CHANGELOG.md." dist/*
