@@ -140,3 +140,31 @@ func TestABrokerThatHoldsRequestsBackIsStalledUntilItResponds(t *testing.T) {
 		t.Errorf("stalled for at most %v, want about the %v of a response", longest, turn)
 	}
 }
+
+// Otherwise the first few records after each response would take the slot for a whole round trip.
+func TestTheLastSlotOfAFarBrokerWaitsForCallersToFillTheFreedMemory(t *testing.T) {
+	const way = 300 * ms
+	l := newLoad(t, 12, timedBroker{way: way}).atRate(2000)
+	l.core.Config.RequestBytes = 64 << 10
+	l.run(20 * way)
+	n := l.core.Nodes[0]
+
+	lastSlots := 0
+	for end := l.now + 10*way; l.now < end; {
+		n.window.bytes = 1 << 20 // as after a backlog
+		before := l.measured.requests
+		l.step(end)
+
+		tookLastSlot := l.measured.requests > before && n.freeRequestSlots(l.core.Config.InFlightMax) == 0
+		if !tookLastSlot {
+			continue
+		}
+		lastSlots++
+		if waited := l.now - n.window.lastResponseAt; waited < way/20 {
+			t.Fatalf("the last slot was spent %v after a response", waited)
+		}
+	}
+	if lastSlots == 0 {
+		t.Error("no request took the last slot")
+	}
+}

@@ -118,7 +118,13 @@ func (c *Core) slotTime(n *Node) time.Duration {
 	}
 
 	step := n.window.lastLatency / time.Duration(c.Config.InFlightMax) / 3
-	return n.lastDrainAt + time.Duration(n.requestsUnderWay()-1)*step
+	spaced := n.lastDrainAt + time.Duration(n.requestsUnderWay()-1)*step
+
+	// Where requests are large, a response frees much memory. The callers get a moment to fill it before the last slot is spent.
+	if c.hasWindowGrown(n) && n.freeRequestSlots(c.Config.InFlightMax) == 1 {
+		return max(spaced, n.window.lastResponseAt+step)
+	}
+	return spaced
 }
 
 // addLingeringBatches adds batches of lingering partitions to the request if they would leave soon anyway. A request of their own
