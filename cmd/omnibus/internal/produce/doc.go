@@ -1,20 +1,18 @@
-// Package produce is the last stage of the command: records to outcomes. It implements `omnibus produce` and `omnibus replay`. Both
-// send the records of an input.Reader through a producer, count and report their outcomes, and write the failed ones to a
-// dead-letter file.
+// Package produce is the last stage of the command: records to outcomes. It implements `omnibus produce` and `omnibus replay`. Each is
+// one run, which takes records from a source and gives them to a sink. It counts and reports their outcomes, and writes the failed ones
+// to a dead-letter file. Only newRun knows which source and sink the flags ask for.
 //
-//	produce.go, replay.go  the commands and their flags
-//	run.go                 opens cluster, input and producer
-//	job.go                 the path of a record
-//	outcome_counter.go, summary.go  outcomes and the exit code
-//	resume.go              --resume and --follow, with a bookmark of package follow: the start and the end of a run
-//	resume_filter.go, in_doubt.go  which lines such a run sends
-//	journal.go             --journal
-//	folder.go              --resume with folders and patterns, through a journal
-//	dry_run.go             --dry-run
-//	dlq.go                 the dead-letter file
-//	monitor.go             the goroutine that shows progress and gives up
+//	                     source          sink
+//	files, a pipe        streamSource    producerSink
+//	--transaction        streamSource    transactionSink
+//	--journal            streamSource    journalSink
+//	--dry-run            streamSource    checkSink
+//	--resume             bookmarkSource  bookmarkSink
+//	--resume of folders  folderSource    journalSink
 //
-// The counts of a summary always satisfy these invariants:
+// Start with modes.go, run.go, source.go and sink.go. All runs have one Summary, and one table of exit codes in summary.go.
+//
+// For records that are sent from memory, the counts of a summary satisfy these invariants:
 //
 //	read     = accepted + skipped
 //	accepted = acked + not_written + unknown

@@ -59,14 +59,14 @@ func formatInDoubtPartitions(doubts []InDoubtPartition) string {
 const resendLimitText = "records before these lines are not sent again, though the topic may have lost them"
 
 // resolveInDoubtPartitions returns nil if the partitions in doubt are to continue at their saved positions: --on-doubt again.
-func (j *job) resolveInDoubtPartitions(err *checkpoint.InDoubtError) error {
-	doubts := inDoubtPartitionsOf(err, j.source.LocationOf)
+func (b *bookmarkSink) resolveInDoubtPartitions(err *checkpoint.InDoubtError) error {
+	doubts := inDoubtPartitionsOf(err, b.source.LocationOf)
 	text := cmp.Or(formatInDoubtPartitions(doubts), err.Error()) // on another cluster, no partition need be in doubt
-	if !j.resendsInDoubt() {
+	if !b.resendsInDoubt() {
 		return fmt.Errorf("%s; --on-doubt again sends them from that point, which may duplicate some records; %s", text, resendLimitText)
 	}
-	fmt.Fprintf(j.factory.IO.Err, "omnibus: %s; sending them from that point; %s\n", text, resendLimitText)
-	j.doubts = append(j.doubts, doubts...)
+	fmt.Fprintf(b.factory.IO.Err, "omnibus: %s; sending them from that point; %s\n", text, resendLimitText)
+	b.doubts = append(b.doubts, doubts...)
 	return nil
 }
 
@@ -76,19 +76,19 @@ const guessedRuleHint = "the bookmark is from an older omnibus, which did not sa
 
 // resendLineInDoubt decides about a line of which it is not known whether its partition has it. With --on-doubt again the partition's lines are
 // sent from there on, otherwise the run ends.
-func (j *job) resendLineInDoubt(doubt *checkpoint.InDoubtError) bool {
-	r := j.resume
-	doubts := inDoubtPartitionsOf(doubt, j.source.LocationOf)
-	if j.resendsInDoubt() {
-		fmt.Fprintf(j.factory.IO.Err, "omnibus: %s: sending these records\n", formatInDoubtPartitions(doubts))
-		j.doubts = append(j.doubts, doubts...)
+func (b *bookmarkSink) resendLineInDoubt(doubt *checkpoint.InDoubtError) bool {
+	r := b.resume
+	doubts := inDoubtPartitionsOf(doubt, b.source.LocationOf)
+	if b.resendsInDoubt() {
+		fmt.Fprintf(b.factory.IO.Err, "omnibus: %s: sending these records\n", formatInDoubtPartitions(doubts))
+		b.doubts = append(b.doubts, doubts...)
 		return true
 	}
 	text := formatInDoubtPartitions(doubts)
 	if r.ruleGuessed && errors.Is(doubt, checkpoint.ErrDiffers) {
 		text = guessedRuleHint + text
-		if j.own.lastTag != 0 {
-			text += fmt.Sprintf("; if they were changed, lines from %s on may be missing or duplicated", j.source.LocationOf(r.cursor.StartPosition()))
+		if b.tally.lastTag != 0 {
+			text += fmt.Sprintf("; if they were changed, lines from %s on may be missing or duplicated", b.source.LocationOf(r.cursor.StartPosition()))
 		}
 	}
 	r.checkpointer.Stop(fmt.Errorf("%s; --on-doubt again sends these records, which may duplicate some of them", text))

@@ -3,7 +3,6 @@ package produce
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -15,6 +14,7 @@ import (
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
 	"github.com/omnibus-kafka/omnibus/internal/forwarder"
 	"github.com/omnibus-kafka/omnibus/internal/idempotence"
 	stored "github.com/omnibus-kafka/omnibus/internal/journal"
@@ -22,8 +22,12 @@ import (
 	"github.com/omnibus-kafka/omnibus/journal"
 )
 
-// unconfirmedMax limits the lines that wait for the disk. It allows for a sync of 10 ms at several hundred thousand lines per second.
-const unconfirmedMax = 4096
+// unsyncedMax limits the groups that wait for the disk. It allows for a sync of 10 ms at several hundred thousand lines per second.
+const unsyncedMax = 4096
+
+// journalGCPercent is the default of GOGC with a journal. Its backlog takes memory beyond buffer.memory, and a memory limit
+// below what is in use would keep the collector running.
+const journalGCPercent = 25
 
 // checkJournal returns the mistakes of a command line with --journal.
 func (w *options) checkJournal(given func(flag string) bool) error {
@@ -49,15 +53,43 @@ func (w *options) checkJournalLimits(why string) error {
 	return m.Err()
 }
 
-// journalRun is a run with --journal. A line is confirmed when the disk has it; from then on the journal is responsible for it.
-type journalRun struct {
-	*job
-	dir         string
-	earlier     int64 // records that were in the journal at the start
-	unconfirmed chan unsyncedLine
-	stored      uint64 // owned by awaitSyncLoop
-	rejected    atomic.Uint64
-	queue       checkedJournal
+// journalSink stores records in a journal. A record is confirmed when the disk has it; from then on the journal is responsible for it.
+type journalSink struct {
+	baseSink
+	// sourceRereads is set if the next run reads again what may not have been stored.
+	sourceRereads bool
+	// stallWarning is printed if the source was read, and the journal's records do not get through. It may be empty.
+	stallWarning string
+
+	producer *omnibus.Producer
+	queue    checkedJournal
+	earlier  int64 // records that were in the journal at the start
+	rejected atomic.Uint64
+	last     atomic.Pointer[omnibus.Delivery] // of the last group
+
+	unsynced   chan unsyncedGroup
+	confirming sync.WaitGroup
+	stored     uint64 // owned by awaitSyncLoop
+
+	grace    context.Context // ends some time after an interrupt, or after hurry
+	hurry    func()
+	endGrace func()
+	closeErr error // of the producer
+}
+
+// unsyncedGroup is one or more records that wait for the disk.
+type unsyncedGroup struct {
+	delivery omnibus.Delivery
+	count    int
+	firstTag uint64
+	origin   func(tag uint64) input.RecordLocation
+	lines    []unsyncedLine // only for -o
+}
+
+// unsyncedLine is what -o needs of a record.
+type unsyncedLine struct {
+	tag uint64
+	key []byte // only if -o prints it
 }
 
 // checkedJournal is a journal that tells which records it lacks or has set aside when it is opened.
@@ -79,70 +111,50 @@ func (j *checkedJournal) Open() (forwarder.Source, error) {
 	return source, err
 }
 
-type unsyncedLine struct {
-	delivery omnibus.Delivery
-	tag      uint64
-	key      []byte // only if -o prints it
+func newJournalSink(r *run, dir string) *journalSink {
+	j := &journalSink{baseSink: baseSink{r}, unsynced: make(chan unsyncedGroup, unsyncedMax)}
+	j.queue.Journal = journal.Journal{Dir: dir, Again: r.resendsInDoubt()}
+	return j
 }
 
-// journalSummary is the output of --summary json. Rejected and Waiting include the records of earlier runs.
-type journalSummary struct {
-	Read     uint64 `json:"read"`
-	Skipped  uint64 `json:"skipped"`
-	Stored   uint64 `json:"stored"`
-	Earlier  int64  `json:"earlier"` // records that were in the journal at the start
-	Rejected uint64 `json:"rejected"`
-	Waiting  int64  `json:"waiting"`
-	// LostByKafka is set if acknowledged records were found to be missing.
-	LostByKafka bool `json:"lost_by_kafka,omitempty"`
-	// Created lists the topics that did not exist before the run.
-	Created []string `json:"created_topics,omitempty"`
-
-	isPartial bool // the input has further records, which were not read
+func (j *journalSink) connect(ctx context.Context) (*connect.Target, error) {
+	return j.Connect.OpenForProduce(ctx, j.factory, j.settings...)
 }
 
-// runWithJournal stores the input, and waits until the journal is empty. The error carries the exit code.
-func (j *job) runWithJournal(ctx context.Context, target *connect.Target) (err error) {
-	r := &journalRun{job: j, dir: j.Journal, unconfirmed: make(chan unsyncedLine, unconfirmedMax)}
-	j.journal = r
-	if err := r.open(ctx, target); err != nil {
-		return err
+func (j *journalSink) open(ctx context.Context) (err error) {
+	if j.tunesMemory() {
+		j.factory.SetGCDefault(journalGCPercent)
 	}
-	defer j.startExitDeadline(ctx)()
-	grace, giveUp := withGracePeriod(ctx)
-	defer giveUp()
-	var confirming sync.WaitGroup
-	confirming.Go(func() {
-		defer j.factory.Recover()
-		r.awaitSyncLoop(grace)
-	})
-	r.readLines(ctx)
-	confirming.Wait()
-	return r.finish(ctx, j.producer.Shutdown(grace))
-}
-
-// open opens the producer and its journal. The error carries the exit code.
-func (r *journalRun) open(ctx context.Context, target *connect.Target) (err error) {
-	r.config = target.Config
-	r.queue.Journal = journal.Journal{Dir: r.dir, Again: r.resendsInDoubt()}
-	r.config.Journal, r.config.OnFailure = &r.queue, r.onFailure
-	r.config.Trace = &omnibus.Trace{DataLost: r.service.OnDataLost}
-	r.errors = &errorPrinter{out: r.factory.IO.Err}
-	if err := r.config.Validate(); err != nil {
+	j.config.Journal = &j.queue
+	j.config.OnFailure = j.onFailure
+	j.config.Trace = &omnibus.Trace{DataLost: j.service.OnDataLost}
+	if err := j.config.Validate(); err != nil {
 		return cli.UsageError(err)
 	}
-	if r.Connect.HasUnassignedBacklog(r.dir) {
-		r.errors.printLine(connect.BacklogWarning)
+
+	dir := j.queue.Dir
+	if j.Connect.HasUnassignedBacklog(dir) {
+		j.errors.printLine(connect.BacklogWarning)
 	}
-	if r.producer, err = omnibus.Open(ctx, r.config); err != nil {
+	if j.producer, err = omnibus.Open(ctx, j.config); err != nil {
 		return cli.Fatal(err)
 	}
-	r.watch(func() int64 { return r.queue.refused + int64(r.rejected.Load()) }, func() error { return r.queue.source.Refusal(r.Topic) })
-	r.earlier = r.producer.Stats().JournalRecords
-	if n := r.queue.refused; n > 0 { // the run that stored them may have been killed before its report
-		r.errors.printLine(fmt.Sprintf("%s has %s of earlier runs; to export: %s", r.dir, cli.Plural(int(n), "rejected record"), cli.ExportRefusedCommand(r.dir)))
+	j.watch(j.producer, func() int64 { return j.queue.refused + int64(j.rejected.Load()) }, func() error { return j.queue.source.Refusal(j.Topic) })
+
+	j.earlier = j.producer.Stats().JournalRecords
+	if n := j.queue.refused; n > 0 { // the run that stored them may have been killed before its report
+		j.errors.printLine(fmt.Sprintf("%s has %s of earlier runs; to export: %s", dir, cli.Plural(int(n), "rejected record"), cli.ExportRefusedCommand(dir)))
 	}
 	return nil
+}
+
+func (j *journalSink) start(ctx, _ context.Context) {
+	ctx, j.hurry = context.WithCancel(ctx)
+	j.grace, j.endGrace = withGracePeriod(ctx)
+	j.confirming.Go(func() {
+		defer j.factory.Recover()
+		j.awaitSyncLoop(j.grace)
+	})
 }
 
 // withGracePeriod returns a context that ends some time after ctx. After an interrupt, the lines that were read get that time to reach the
@@ -156,23 +168,62 @@ func withGracePeriod(ctx context.Context) (grace context.Context, end func()) {
 	}
 }
 
-// readLines stores the input, and prints the warnings about it while the user can still stop the run.
-func (r *journalRun) readLines(ctx context.Context) {
-	defer close(r.unconfirmed)
-	for more, warned := true, 0; more && ctx.Err() == nil; {
-		more = r.sendNext(ctx)
-		for _, note := range r.source.Warnings()[warned:] {
-			r.errors.printLine(note.Text)
-			warned++
-		}
+func (j *journalSink) send(ctx context.Context, record *omnibus.Record) bool {
+	j.printNewWarnings()
+	if err := j.throttle(ctx, record); err != nil {
+		return j.handleEnqueueError(ctx, record, err)
 	}
-	if r.reader.UnterminatedLineTag() > 0 {
-		r.errors.printLine("the last line has no newline: if its writer was stopped, that record is incomplete")
+	delivery, err := j.retryUntilAccepted(ctx, func() (omnibus.Delivery, error) { return j.producer.Enqueue(ctx, *record) })
+	if err != nil {
+		return j.handleEnqueueError(ctx, record, err)
 	}
+
+	j.countAccepted(record)
+	j.unsynced <- unsyncedGroup{delivery: delivery, count: 1, firstTag: record.Tag, origin: j.errors.origin, lines: j.appendLine(nil, record)}
+	return true
+}
+
+// storeGroup adds records and a note atomically. The note passes the dead letters so far, so these reach the disk first.
+func (j *journalSink) storeGroup(ctx context.Context, records []omnibus.Record, note omnibus.JournalNote, origin func(tag uint64) input.RecordLocation) error {
+	if err := j.dlq.Sync(); err != nil {
+		return err
+	}
+	delivery, err := j.retryUntilAccepted(ctx, func() (omnibus.Delivery, error) { return j.producer.EnqueueAll(ctx, records, note) })
+	if err != nil {
+		return err
+	}
+
+	group := unsyncedGroup{delivery: delivery, count: len(records), firstTag: records[0].Tag, origin: origin}
+	for i := range records {
+		group.lines = j.appendLine(group.lines, &records[i])
+	}
+	j.last.Store(&delivery)
+	j.unsynced <- group
+	return nil
+}
+
+// appendLine appends what -o needs of a record, if that flag is given.
+func (j *journalSink) appendLine(lines []unsyncedLine, record *omnibus.Record) []unsyncedLine {
+	if j.acks == nil {
+		return lines
+	}
+	line := unsyncedLine{tag: record.Tag}
+	if j.acks.needsKey {
+		line.key = bytes.Clone(record.Key)
+	}
+	return append(lines, line)
+}
+
+// awaitGroups waits until the disk has all groups so far.
+func (j *journalSink) awaitGroups(ctx context.Context) error {
+	if last := j.last.Load(); last != nil {
+		return last.Stored(ctx)
+	}
+	return nil
 }
 
 // retryUntilAccepted calls enqueue until the journal has room, and can send the topic. The writer of a piped input waits as long.
-func (r *journalRun) retryUntilAccepted(ctx context.Context, enqueue func() (omnibus.Delivery, error)) (omnibus.Delivery, error) {
+func (j *journalSink) retryUntilAccepted(ctx context.Context, enqueue func() (omnibus.Delivery, error)) (omnibus.Delivery, error) {
 	for {
 		delivery, err := enqueue()
 		_, isUnsendable := errors.AsType[*idempotence.QueryError](err)
@@ -181,127 +232,107 @@ func (r *journalRun) retryUntilAccepted(ctx context.Context, enqueue func() (omn
 			return delivery, err
 		}
 
-		r.errors.print(fmt.Errorf("reading is paused: %w", unwrapRecordError(err)))
+		j.errors.print(fmt.Errorf("reading is paused: %w", unwrapRecordError(err)))
 		time.Sleep(awaitPoll) // max.block.ms may be 0
-		pollUntil(ctx, func() bool { return r.queue.source.Refusal(r.Topic) == nil })
+		pollUntil(ctx, func() bool { return j.queue.source.Refusal(j.Topic) == nil })
 	}
 }
 
-// store adds a record to the journal.
-func (r *journalRun) store(ctx context.Context, record *omnibus.Record) error {
-	delivery, err := r.retryUntilAccepted(ctx, func() (omnibus.Delivery, error) { return r.producer.Enqueue(ctx, *record) })
-	if err != nil {
-		return err
-	}
-	line := unsyncedLine{delivery: delivery, tag: record.Tag}
-	if r.acks != nil && r.acks.needsKey {
-		line.key = bytes.Clone(record.Key)
-	}
-	r.unconfirmed <- line
-	return nil
-}
-
-// awaitSyncLoop counts the lines that are on the disk, and prints -o for them. It writes its output before each wait.
-func (r *journalRun) awaitSyncLoop(ctx context.Context) {
+// awaitSyncLoop counts the records that are on the disk, and prints -o for them. It writes its output before each wait.
+func (j *journalSink) awaitSyncLoop(ctx context.Context) {
 	noWait, cancel := context.WithCancel(ctx)
 	cancel()
-	for line := range r.unconfirmed {
-		err := line.delivery.Stored(noWait)
+	for group := range j.unsynced {
+		err := group.delivery.Stored(noWait)
 		if err != nil {
-			r.flushAckOutput()
-			err = line.delivery.Stored(ctx)
+			j.flushAckOutput()
+			err = group.delivery.Stored(ctx)
 		}
 		if err != nil {
-			r.errors.print(fmt.Errorf("%s may not be stored: %w", r.source.LocationOf(line.tag), err))
+			j.printUnstored(&group, err)
 			continue
 		}
-		if r.stored++; r.acks != nil {
-			r.acks.print(&omnibus.Ack{Topic: r.Topic, Tag: line.tag}, line.key, r.source.LocationOf)
+
+		j.stored += uint64(group.count)
+		for _, line := range group.lines {
+			j.acks.print(&omnibus.Ack{Topic: j.Topic, Tag: line.tag}, line.key, group.origin)
 		}
-		if len(r.unconfirmed) == 0 {
-			r.flushAckOutput()
+		if len(j.unsynced) == 0 {
+			j.flushAckOutput()
 		}
 	}
-	r.flushAckOutput()
+	j.flushAckOutput()
 }
 
-func (r *journalRun) flushAckOutput() {
-	if err := r.acks.flush(); err != nil {
-		r.errors.printLine(err.Error())
+func (j *journalSink) printUnstored(group *unsyncedGroup, err error) {
+	first := group.origin(group.firstTag)
+	if j.sourceRereads {
+		j.errors.print(fmt.Errorf("the records from %s on may not have been stored; if so, they will be read again: %w", first, err))
+		return
+	}
+	j.errors.print(fmt.Errorf("%s may not be stored: %w", first, err))
+}
+
+func (j *journalSink) flushAckOutput() {
+	if err := j.acks.flush(); err != nil {
+		j.errors.printLine(err.Error())
 	}
 }
 
 // onFailure is the producer's OnFailure. It names no line, because the record may be of an earlier run.
-func (r *journalRun) onFailure(err *omnibus.RecordError) {
-	r.rejected.Add(1)
-	r.errors.print(err)
+func (j *journalSink) onFailure(err *omnibus.RecordError) {
+	j.rejected.Add(1)
+	j.errors.print(err)
 }
 
-// summary ends the printing of errors, and returns the counts. closed is the error of closing the producer.
-func (r *journalRun) summary(read uint64, closed error) journalSummary {
-	s := journalSummary{Read: read, Skipped: r.own.skipped, Stored: r.stored, Earlier: r.earlier, Rejected: r.rejected.Load()}
-	s.LostByKafka = r.producer.Stats().DataLosses > 0
-	s.Created = r.created.Topics()
-	if unsent, ok := errors.AsType[*omnibus.UnsentError](closed); ok {
-		s.Waiting = unsent.Kept
-	} else if closed != nil {
-		r.errors.printLine(closed.Error())
-		r.own.fatal = true
-	}
-	r.errors.printHiddenCount()
-	return s
+// drain waits until the journal is empty.
+func (j *journalSink) drain(context.Context) {
+	defer j.hurry()
+	defer j.endGrace()
+	j.printNewWarnings()
+	close(j.unsynced)
+	j.confirming.Wait()
+
+	closed := make(chan error, 1)
+	go func() { closed <- j.producer.Shutdown(j.grace) }()
+	j.closeErr = awaitShutdown(closed, func() int64 { return j.producer.Stats().JournalRecords }, func() {
+		if j.stallWarning != "" {
+			j.errors.printLine(j.stallWarning)
+		}
+	})
 }
 
-// finish prints the summary. closed is the error of closing the producer.
-func (r *journalRun) finish(ctx context.Context, closed error) error {
-	s := r.summary(r.recordsRead(), closed)
-	code := cli.MostSevere(
-		cli.ExitCodeIf(cli.Interrupted(ctx) || r.own.hungUp, cli.ExitInterrupted),
-		cli.ExitCodeIf(r.own.fatal || s.Waiting > 0, cli.ExitFatal),
-		cli.ExitCodeIf(s.Stored < s.Read-s.Skipped || r.queue.incomplete || s.LostByKafka, cli.ExitUnknown),
-		cli.ExitCodeIf(s.Rejected > 0, cli.ExitNotWritten),
-		cli.ExitCodeIf(r.own.badInput, cli.ExitBadInput),
-	)
-	if !r.Flags.Quiet || code != cli.ExitOK {
-		r.errors.printTo(summaryOutput(r.factory.IO, code), s.text(r))
-	}
-	if r.Flags.Summary == summaryJSON {
-		if err := json.NewEncoder(r.factory.IO.Out).Encode(s); err != nil {
-			r.errors.printLine(fmt.Sprintf("write the summary: %v", err))
+// stallWarningAfter is how long a run that has read its source may wait without progress before it says so.
+const stallWarningAfter = 10 * time.Second
+
+// awaitShutdown returns the result of the producer's Shutdown. It warns once if the number of waiting records stops falling.
+func awaitShutdown(closed <-chan error, waiting func() int64, warn func()) error {
+	for {
+		before := waiting()
+		select {
+		case err := <-closed:
+			return err
+		case <-time.After(stallWarningAfter):
+		}
+		if before > 0 && waiting() >= before {
+			warn()
+			return <-closed
 		}
 	}
-	return cli.Exit(code)
 }
 
-func (s *journalSummary) text(r *journalRun) string {
-	text := fmt.Sprintf("%s: %s of %s records stored in %s", r.Topic, cli.FormatCount(s.Stored), cli.FormatCount(s.Read), r.dir)
-	if s.Earlier > 0 {
-		text += fmt.Sprintf(", after %s from earlier runs", cli.FormatCount(uint64(s.Earlier)))
+func (j *journalSink) summarize(_ context.Context, s *Summary) {
+	s.journal = journalResult{dir: j.queue.Dir, stored: j.stored, earlier: j.earlier, rejected: j.rejected.Load(), incomplete: j.queue.incomplete}
+	s.LostByKafka = j.producer.Stats().DataLosses > 0
+	s.status.lostByJournal = j.queue.incomplete
+	if !j.sourceRereads {
+		s.Unknown = s.Accepted - j.stored
 	}
-	text += createdText(s.Created)
-	if s.Rejected > 0 {
-		text += fmt.Sprintf("; Kafka rejected %s (to export: %s)", cli.FormatCount(s.Rejected), cli.ExportRefusedCommand(r.dir))
+
+	if unsent, ok := errors.AsType[*omnibus.UnsentError](j.closeErr); ok {
+		s.journal.waiting = unsent.Kept
+	} else if j.closeErr != nil {
+		j.errors.printLine(j.closeErr.Error())
+		s.status.fatal = true
 	}
-	isAcked := !r.own.fatal && s.Rejected == 0 && !r.queue.incomplete && !s.LostByKafka
-	switch {
-	case s.Waiting > 0:
-		text += fmt.Sprintf("; %s not sent yet: they stay for the next run", cli.FormatCount(uint64(s.Waiting)))
-	case isAcked && s.isPartial:
-		text += "; Kafka has acknowledged these"
-	case isAcked:
-		text += "; Kafka has acknowledged all"
-	}
-	if s.LostByKafka {
-		text += lostByKafkaText
-	}
-	if r.queue.incomplete {
-		text += "; records of earlier runs are missing from the journal"
-	}
-	if r.own.stopped {
-		text += "; stopped at bad input, and the rest was not read: these records are stored, so send only the rest"
-		if !r.own.lastBad.endsFile {
-			text += " (--on-bad-input skip would have continued)"
-		}
-	}
-	return text
 }

@@ -17,7 +17,7 @@ func TestWhyAJobWasGivenUpIsToldThoughItEndsAtOnce(t *testing.T) {
 		j.factory = &cli.Factory{IO: &cli.IO{}}
 		reading, giveUp := context.WithCancelCause(t.Context())
 		giveUp(errors.New("no such topic"))
-		w := &monitor{job: j, stop: make(chan struct{}), ended: make(chan struct{})}
+		w := &monitor{sink: j, stop: make(chan struct{}), ended: make(chan struct{})}
 		close(w.stop)
 		w.run(reading)
 		if said.String() != "omnibus: gave up: no such topic\n" {

@@ -15,7 +15,7 @@ func TestABatchThatHasWaitedBeyondTheRetentionIsReportedOnce(t *testing.T) {
 	c := kafkatest.Start(t, kafkatest.Nodes(1))
 	c.CreateTopic("hourly", 1, map[string]string{"retention.ms": "3600000"})
 	var log strings.Builder
-	j := &job{config: omnibus.Config{Brokers: c.Brokers(), Logger: slog.New(slog.NewTextHandler(&log, nil))}}
+	j := newProducerSink(&run{config: omnibus.Config{Brokers: c.Brokers(), Logger: slog.New(slog.NewTextHandler(&log, nil))}})
 	for _, age := range []time.Duration{30 * time.Minute, 2 * time.Hour, 2 * time.Hour} {
 		stop := j.checkDelays()
 		j.delays.Add("hourly", age)
@@ -31,7 +31,7 @@ func TestAwaitShutdownWarnsOnlyWithoutProgress(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			closed, waiting, warnings := make(chan error), int64(100), 0
 			time.AfterFunc(time.Minute, func() { close(closed) })
-			awaitShutdown(closed, func() int64 { waiting -= int64(progress); return waiting }, func(string) { warnings++ })
+			awaitShutdown(closed, func() int64 { waiting -= int64(progress); return waiting }, func() { warnings++ })
 			if warnings != want {
 				t.Errorf("progress %d: got %d warnings", progress, warnings)
 			}

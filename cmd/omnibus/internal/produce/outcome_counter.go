@@ -4,12 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"sync"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/internal/broker"
@@ -111,41 +108,4 @@ func pollUntil(ctx context.Context, done func() bool) bool {
 		}
 	}
 	return true
-}
-
-// onFailure prints the error of a failed record, writes it to the dead-letter file and counts it. It is the producer's
-// OnFailure.
-func (j *job) onFailure(err *omnibus.RecordError) {
-	defer j.outcomes.addFailure(err) // last, because the run may end as soon as all outcomes are counted
-	if errors.Is(err, kerr.MessageTooLarge) {
-		j.tooLargeTopic.Store(new(err.Topic))
-	}
-	if j.resume != nil && j.resume.checkpointerStopped() {
-		return // the record is left to the next run
-	}
-	if j.isFatal(err) {
-		j.abort(fmt.Errorf("all further records would fail the same way: %w", err.Err))
-	}
-	if !errors.Is(err, omnibus.ErrTransactionAborted) { // the cause was another record or the end of the input
-		j.errors.printRecordError(err)
-	}
-	if j.dlq != nil {
-		record, ok := err.Record()
-		record.Topic, record.Tag = err.Topic, err.Tag
-		letter := j.newDeadLetter(&record, j.errors.words.Rewrite(err.Err.Error()), errorClassOf(err))
-		letter.Raw = !ok // without its bytes, the record must not look like a tombstone
-		letter.AutoTimestamp = err.Opaque != givenTimestamp{}
-		letter.Attempts, letter.InDoubt = err.Attempts, !err.NotWritten()
-		j.writeDeadLetter(letter)
-	}
-	if j.resume != nil {
-		j.resume.checkpointer.MarkDeadLettered(err.Tag)
-	}
-}
-
-// isFatal reports whether every further record would fail for the same reason. If each record names its own topic, a topic
-// without write permission does not affect the others.
-func (j *job) isFatal(err error) bool {
-	return errors.Is(err, kerr.TopicAuthorizationFailed) && j.Topic != "" || errors.Is(err, kerr.ClusterAuthorizationFailed) ||
-		errors.Is(err, omnibus.ErrHalted)
 }

@@ -15,16 +15,34 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
 )
 
-// idle returns a job without any input.
-func idle(stderr io.Writer) *job {
-	j := newJob(&options{}, &cli.Factory{IO: &cli.IO{}})
-	j.source = new(input.Reader)
-	j.errors = &errorPrinter{out: stderr, origin: inFile("here")}
-	return j
+// idle returns the sink of a run without any input.
+func idle(stderr io.Writer) *producerSink {
+	r := &run{options: &options{}, factory: &cli.Factory{IO: &cli.IO{}}, errors: &errorPrinter{out: stderr, origin: inFile("here")}}
+	s := newProducerSink(r)
+	r.sendStream(s)
+	readFrom(s, new(input.Reader))
+	return s
+}
+
+// readFrom gives the run of idle its input.
+func readFrom(s *producerSink, reader *input.Reader) *streamSource {
+	source := s.source.(*streamSource)
+	source.use(reader)
+	return source
+}
+
+// transferAll sends the input of a run whose sink is open.
+func transferAll(t *testing.T, r *run) *Summary {
+	t.Helper()
+	summary, err := r.summarize(t.Context(), r.transfer(t.Context()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return summary
 }
 
 // ackOne counts one acknowledged record.
-func ackOne(j *job) { j.outcomes.addBatch(omnibus.BatchOutcome{Topic: "orders", Records: 1}) }
+func ackOne(j *producerSink) { j.outcomes.addBatch(omnibus.BatchOutcome{Topic: "orders", Records: 1}) }
 
 func TestABatchCountsLikeItsRecords(t *testing.T) {
 	j := idle(&bytes.Buffer{})

@@ -12,27 +12,27 @@ import (
 
 // checkPathKey rejects a config that would spread a file's lines over partitions. It has the topic checked after the first
 // acknowledgement, when that exists and can be reached. wait must be called after the producer is closed.
-func (j *job) checkPathKey(config *omnibus.Config) (wait func(), err error) {
+func (f *folderSource) checkPathKey(config *omnibus.Config) (wait func(), err error) {
 	var once sync.Once
 	var checking sync.WaitGroup
 	switch {
-	case !j.Folder.pathKey:
+	case !f.Folder.pathKey:
 	case config.IgnoreKeys:
 		return nil, errors.New("partitioner.ignore.keys is true: want false with --path-key, so that a file's lines stay in order")
-	case j.Input.Format != "raw": // one record for each file suits a compacted topic
+	case f.Input.Format != "raw": // one record for each file suits a compacted topic
 		config.Trace = &omnibus.Trace{BatchDone: func(b omnibus.BatchOutcome) {
 			if b.Err == nil {
-				once.Do(func() { checking.Go(j.warnOfCompaction) })
+				once.Do(func() { checking.Go(f.warnOfCompaction) })
 			}
 		}}
 	}
 	return checking.Wait, nil
 }
 
-func (j *job) warnOfCompaction() {
-	defer j.factory.Recover()
-	if policy := describeTopicConfig(context.Background(), j.config, j.Topic)["cleanup.policy"]; strings.Contains(policy, "compact") {
-		j.errors.printLine(fmt.Sprintf("topic %s has cleanup.policy=%s, so with --path-key the brokers will keep only the last line of each file: "+
-			"use another topic, or --key with --path-header", j.Topic, policy))
+func (f *folderSource) warnOfCompaction() {
+	defer f.factory.Recover()
+	if policy := describeTopicConfig(context.Background(), f.config, f.Topic)["cleanup.policy"]; strings.Contains(policy, "compact") {
+		f.errors.printLine(fmt.Sprintf("topic %s has cleanup.policy=%s, so with --path-key the brokers will keep only the last line of each file: "+
+			"use another topic, or --key with --path-header", f.Topic, policy))
 	}
 }

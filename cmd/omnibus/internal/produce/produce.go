@@ -34,7 +34,7 @@ func NewCmdProduce(f *cli.Factory) *cobra.Command {
 			w.inputFlags, w.Input.KeepPlainCRLF = givenInputFlags(cmd.Flags()), w.Connect.LikeKcat(f.Getenv)
 			w.Connect.Keyless = !w.Input.PartitionsByKey() && !w.Folder.pathKey
 			if w.DryRun {
-				return w.dryRun(cmd.Context(), f)
+				return w.runAll(cmd.Context(), f)
 			}
 			return w.produce(cmd.Context(), f)
 		},

@@ -4,8 +4,10 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
+	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 )
 
@@ -32,28 +34,74 @@ type progress struct {
 	sentOnly      bool // acks=0: there are no acknowledgements
 }
 
-// readAheadMax is how far a source's progress may be from its last record.
-const readAheadMax = 1 << 20
-
-// isPaced reports whether records may be taken so slowly that readAheadMax is a long time. Their own size then estimates the progress.
-func (j *job) isPaced() bool { return j.limiter != nil || j.Flags.Sync }
-
 // progress takes a snapshot.
-func (j *job) progress(began time.Time) progress {
-	stats := j.producer.Stats()
+func (s *producerSink) progress() progress {
+	p := progressOf(s.producer, &s.outcomes)
+	p.done, p.total = s.source.Progress()
+	return p
+}
+
+// progressOf returns the part of a snapshot that a producer knows.
+func progressOf(producer *omnibus.Producer, outcomes *outcomeCounter) progress {
+	stats := producer.Stats()
 	p := progress{
-		elapsed: time.Since(began), acked: uint64(stats.Acked), failed: uint64(stats.NotWritten + stats.Unknown),
-		accepted: uint64(stats.Accepted), bytes: int64(j.outcomes.counts().ackedBytes), retries: stats.Retries, inFlight: stats.RequestsInFlight, throttled: stats.Throttled,
-		p50: stats.AckLatency.Quantile(0.50), p99: stats.AckLatency.Quantile(0.99), sentOnly: j.outcomes.sentOnly,
+		acked: uint64(stats.Acked), failed: uint64(stats.NotWritten + stats.Unknown), accepted: uint64(stats.Accepted),
+		bytes: int64(outcomes.counts().ackedBytes), retries: stats.Retries, inFlight: stats.RequestsInFlight, throttled: stats.Throttled,
+		p50: stats.AckLatency.Quantile(0.50), p99: stats.AckLatency.Quantile(0.99), sentOnly: outcomes.sentOnly,
 	}
 	if stats.BufferBytes > 0 {
 		p.buffer = float64(stats.BufferUsedBytes) / float64(stats.BufferBytes)
 	}
-	if p.done, p.total = j.source.Progress(); j.isPaced() {
-		p.done = min(max(j.pacedBytes.Load(), p.done-readAheadMax), p.done+readAheadMax, p.total)
-	}
-	p.deadLetters, _ = j.dlq.Counts()
 	return p
+}
+
+// showProgress shows snapshots as often as the flags ask, until stop is called. It leaves out those that are not ok.
+func (r *run) showProgress(snapshot func() (p progress, ok bool)) (stop func()) {
+	interval := r.Flags.progressInterval(r.factory.IO, r.source.IsTerminal(), r.runsUntilSignal())
+	if interval <= 0 {
+		return func() {}
+	}
+
+	began := time.Now()
+	stopped := make(chan struct{})
+	var showing sync.WaitGroup
+	showing.Go(func() {
+		defer r.factory.Recover()
+		ticker := time.NewTicker(interval)
+		defer ticker.Stop()
+
+		var last progress
+		for {
+			select {
+			case <-ticker.C:
+			case <-stopped:
+				return
+			}
+			if now, ok := snapshot(); ok {
+				now.elapsed = time.Since(began)
+				now.deadLetters, _ = r.dlq.Counts()
+				r.printProgress(now.text(r.Topic, &last))
+				last = now
+			}
+		}
+	})
+
+	return func() {
+		close(stopped)
+		showing.Wait()
+		if status := r.factory.IO.Status; status != nil {
+			status("")
+		}
+	}
+}
+
+// printProgress replaces the status line of a terminal, or prints a line.
+func (r *run) printProgress(text string) {
+	if status := r.factory.IO.Status; status != nil {
+		status(text)
+		return
+	}
+	r.errors.printTo(r.factory.IO.Notes(), text)
 }
 
 // text formats the progress on one line. Rates are averages since the earlier snapshot.

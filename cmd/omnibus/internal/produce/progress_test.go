@@ -63,8 +63,8 @@ func TestWhatNobodyConfirmsIsSent(t *testing.T) {
 		t.Errorf("progress is\n%s\nwant\n%s", got, want)
 	}
 	s := Summary{Read: 20, Accepted: 20, Acked: 20, Topic: "t", Cluster: "k:1", Seconds: 1, RecordsPerSecond: 20, sentOnly: true}
-	want := "omnibus: t on k:1: 20 of 20 records sent, 0 not written, 0 unknown in 1 s (20 records/s)"
-	if got := s.text(); got != want {
+	want := "t on k:1: 20 of 20 records sent, 0 not written, 0 unknown in 1 s (20 records/s)"
+	if got := s.sentText(); got != want {
 		t.Errorf("summary is\n%s\nwant\n%s", got, want)
 	}
 }

@@ -85,6 +85,13 @@ func (r *resumeState) seek(cursor *checkpoint.Cursor) {
 	r.SkipTo(cursor.StartPosition())
 }
 
+// markTimestamps sets hasTimestamps. A store for each record would cost more than the load.
+func (r *resumeState) markTimestamps() {
+	if !r.hasTimestamps.Load() {
+		r.hasTimestamps.Store(true)
+	}
+}
+
 // isLocalClockError reports whether a rejection is about a timestamp that was taken from this machine's clock.
 func (r *resumeState) isLocalClockError(rejection error) bool {
 	return errors.Is(rejection, kerr.InvalidTimestamp) && !r.hasTimestamps.Load()
@@ -110,7 +117,7 @@ const inFlightBatches = 10
 
 // openResume opens the bookmark, and reads from the dead-letter file which records earlier runs wrote there. Its errors
 // are usage errors.
-func (j *job) openResume(ctx context.Context, config *omnibus.Config) error {
+func (b *bookmarkSink) openResume(ctx context.Context, config *omnibus.Config) error {
 	name := ""
 	if named, ok := config.Partitioner.(fmt.Stringer); ok {
 		name = named.String()
@@ -123,21 +130,22 @@ func (j *job) openResume(ctx context.Context, config *omnibus.Config) error {
 		return errors.New("--resume requires acks=all and enable.idempotence=true, so that brokers detect duplicates")
 	}
 	requestSize := int(admin.IntSetting(*config, follow.RequestSize))
-	j.inputFlags[follow.PartitionerClass], j.inputFlags[follow.RequestSize] = name, strconv.Itoa(requestSize)
-	j.inputFlags[follow.CRLFEndsLines] = strconv.FormatBool(!j.Input.KeepPlainCRLF)
-	if j.Input.Format == "raw" {
-		j.inputFlags[follow.RawKeepsBytes] = "true"
+	b.inputFlags[follow.PartitionerClass], b.inputFlags[follow.RequestSize] = name, strconv.Itoa(requestSize)
+	b.inputFlags[follow.CRLFEndsLines] = strconv.FormatBool(!b.Input.KeepPlainCRLF)
+	if b.Input.Format == "raw" {
+		b.inputFlags[follow.RawKeepsBytes] = "true"
 	}
-	mark, err := j.openBookmark(ctx, requestSize)
+	mark, err := b.openBookmark(ctx, requestSize)
 	if err != nil {
 		return err
 	}
 	r := &resumeState{
 		Bookmark: mark, checkpointer: checkpoint.NewCheckpointer(mark.Checkpoint(), mark.Save),
-		rule: partitioner.SavedPartitioner{Scheme: hash, IgnoreKeys: config.IgnoreKeys}, sent: make(map[int32]int64), headersVary: j.Input.HeadersVary(),
+		rule: partitioner.SavedPartitioner{Scheme: hash, IgnoreKeys: config.IgnoreKeys}, sent: make(map[int32]int64), headersVary: b.Input.HeadersVary(),
 	}
-	r.checkpointer.StopOnRejectionIf(j.stopsAtRejection)
-	j.resume, j.source = r, mark
+	r.checkpointer.StopOnRejectionIf(b.stopsAtRejection)
+	b.resume = r
+	b.checkpoints = r.checkpointer
 	if kept, err := strconv.Atoi(mark.Option(follow.RequestSize)); err == nil && kept != requestSize {
 		config.MaxRequestBytes, r.requestSize = kept, requestSize
 	}
@@ -152,150 +160,151 @@ func (j *job) openResume(ctx context.Context, config *omnibus.Config) error {
 		return err
 	}
 	r.checkpointer.SetPartitioner(r.activeRule, 0)
-	if !j.Follow { // the files of a log share a name, so a dead letter does not tell which one it is from
-		r.deadLettered, err = readDLQPositions(j.Flags.DLQ, mark.DeadLetterOffset())
+	if !b.Follow { // the files of a log share a name, so a dead letter does not tell which one it is from
+		r.deadLettered, err = readDLQPositions(b.Flags.DLQ, mark.DeadLetterOffset())
 	}
 	return err
 }
 
 // openBookmark opens the bookmark, and looks at the files.
-func (j *job) openBookmark(ctx context.Context, requestSize int) (*follow.Bookmark, error) {
-	_, stamped := j.inputFlags["--timestamp"]
+func (b *bookmarkSink) openBookmark(ctx context.Context, requestSize int) (*follow.Bookmark, error) {
+	_, stamped := b.inputFlags["--timestamp"]
 	c := follow.BookmarkConfig{
-		Config: j.followConfig(), Options: j.inputFlags, Again: j.resendsInDoubt(), OwnTimestamps: stamped || j.Input.Format != "lines",
-		SyncDeadLetters: func() error { return j.dlq.Sync() },
+		Config: b.followConfig(), Options: b.inputFlags, Again: b.resendsInDoubt(), OwnTimestamps: stamped || b.Input.Format != "lines",
+		SyncDeadLetters: func() error { return b.dlq.Sync() },
 	}
-	c.RecordBytesMax, c.Recover, c.Notify = requestSize, j.factory.Recover, j.errors.printLine
+	c.RecordBytesMax, c.Recover, c.Notify = requestSize, b.factory.Recover, b.errors.printLine
 	return follow.OpenBookmark(ctx, c)
 }
 
 // restoreFixedHeaders makes this run use the headers of --fixed-header that the bookmark keeps.
-func (j *job) restoreFixedHeaders() error {
+func (b *bookmarkSink) restoreFixedHeaders() error {
 	type header struct{ Key, Value []byte } // JSON would replace bytes of a string that are not UTF-8
 	var headers []header
-	for _, h := range j.Input.Headers {
+	for _, h := range b.Input.Headers {
 		headers = append(headers, header{[]byte(h.Key), h.Value})
 	}
 	given, err := json.Marshal(headers)
 	if err != nil {
 		return err
 	}
-	kept, err := j.resume.PinSetting("--fixed-header", string(given))
+	kept, err := b.resume.PinSetting("--fixed-header", string(given))
 	if err != nil || kept == string(given) {
 		return err
 	}
 	if err := json.Unmarshal([]byte(kept), &headers); err != nil {
-		return fmt.Errorf("%s: --fixed-header: %w", j.Resume, err)
+		return fmt.Errorf("%s: --fixed-header: %w", b.Resume, err)
 	}
-	j.Input.Headers = nil
+	b.Input.Headers = nil
 	for _, h := range headers {
-		j.Input.Headers = append(j.Input.Headers, omnibus.Header{Key: string(h.Key), Value: h.Value})
+		b.Input.Headers = append(b.Input.Headers, omnibus.Header{Key: string(h.Key), Value: h.Value})
 	}
-	fmt.Fprintln(j.factory.IO.Err, "omnibus: --fixed-header keeps its value from the last run, which did not finish cleanly; the new headers apply from the next run")
+	fmt.Fprintln(b.factory.IO.Err, "omnibus: --fixed-header keeps its value from the last run, which did not finish cleanly; the new headers apply from the next run")
 	return nil
 }
 
 // skipAlreadySent finds the records that are in the log already and removes them from the source. The error carries the exit code.
-func (j *job) skipAlreadySent(ctx context.Context) error {
-	err := j.findResumePosition(ctx, time.Duration(admin.IntSetting(j.config, "max.block.ms"))*time.Millisecond)
+func (b *bookmarkSink) skipAlreadySent(ctx context.Context) error {
+	err := b.findResumePosition(ctx, time.Duration(admin.IntSetting(b.config, "max.block.ms"))*time.Millisecond)
 	switch {
 	case err != nil && cli.Interrupted(ctx):
 		return cli.Exit(cli.ExitInterrupted)
-	case err != nil && !j.resume.Started():
+	case err != nil && !b.resume.Started():
 		return cli.Fatal(fmt.Errorf("--resume: %w; nothing was sent; a file can also be sent without --resume", err))
 	case errors.As(err, new(*idempotence.QueryError)): // the bookmark is right, and deleting it would not help
 		return cli.Fatal(fmt.Errorf("--resume: %w; the same command then continues where the last run ended", err))
 	case err != nil:
-		return cli.Fatal(fmt.Errorf("--resume: %w; %s", err, follow.ResendAdvice(j.Resume)))
+		return cli.Fatal(fmt.Errorf("--resume: %w; %s", err, follow.ResendAdvice(b.Resume)))
 	}
-	if j.resume.activeRule != j.resume.rule {
-		fmt.Fprintf(j.factory.IO.Err, "omnibus: the earlier run used the partitioner %s, not %s; keeping it, so that each key stays in its partition\n",
-			j.resume.activeRule, j.resume.rule)
+	if b.resume.activeRule != b.resume.rule {
+		fmt.Fprintf(b.factory.IO.Err, "omnibus: the earlier run used the partitioner %s, not %s; keeping it, so that each key stays in its partition\n",
+			b.resume.activeRule, b.resume.rule)
 	}
-	if asked := j.resume.requestSize; asked != 0 {
-		fmt.Fprintf(j.factory.IO.Err, "omnibus: max.request.size stays %d until the last run's pending records are sent, and is %d from the next run on\n",
-			j.config.MaxRequestBytes, asked)
+	if asked := b.resume.requestSize; asked != 0 {
+		fmt.Fprintf(b.factory.IO.Err, "omnibus: max.request.size stays %d until the last run's pending records are sent, and is %d from the next run on\n",
+			b.config.MaxRequestBytes, asked)
 	}
-	if j.resume.NothingLeftToSend() && !j.Flags.Quiet {
-		fmt.Fprintf(j.factory.IO.Notes(), "omnibus: the input was already sent, and nothing has been added since; %s\n", follow.ResendAdvice(j.Resume))
+	if b.resume.NothingLeftToSend() && !b.Flags.Quiet {
+		fmt.Fprintf(b.factory.IO.Notes(), "omnibus: the input was already sent, and nothing has been added since; %s\n", follow.ResendAdvice(b.Resume))
 	}
 	return nil
 }
 
 // findResumePosition reads from the log which records it has, and retries until the cluster responds. It prints a message each
 // time that patience runs out.
-func (j *job) findResumePosition(ctx context.Context, patience time.Duration) error {
+func (b *bookmarkSink) findResumePosition(ctx context.Context, patience time.Duration) error {
 	for {
 		bounded, cancel := context.WithTimeout(ctx, patience)
 		var unresolved error
-		left, err := j.resume.checkpointer.Topic(j.Topic).RecoverOrResend(bounded, func(doubt *checkpoint.InDoubtError) bool {
-			unresolved = j.resolveInDoubtPartitions(doubt)
+		left, err := b.resume.checkpointer.Topic(b.Topic).RecoverOrResend(bounded, func(doubt *checkpoint.InDoubtError) bool {
+			unresolved = b.resolveInDoubtPartitions(doubt)
 			return unresolved == nil
 		})
 		away := bounded.Err() != nil && ctx.Err() == nil
 		cancel()
 		switch {
 		case err == nil:
-			j.resume.seek(left)
+			b.resume.seek(left)
 			return nil
 		case unresolved != nil:
 			return unresolved
 		case !away:
 			return err
 		}
-		if j.service == nil { // a service logs the outage
-			fmt.Fprintf(j.factory.IO.Err, "omnibus: still waiting for the cluster: %v\n", err)
+		if b.service == nil { // a service logs the outage
+			fmt.Fprintf(b.factory.IO.Err, "omnibus: still waiting for the cluster: %v\n", err)
 		}
 	}
 }
 
 // stopsAtRejection reports whether the run ends at a line that a broker rejects, so that the next run sends it again. A line is passed
 // only if it is dead-lettered or the user has chosen to skip it, and only if it is at fault itself.
-func (j *job) stopsAtRejection(rejection error) bool {
-	return j.Flags.DLQ == "" && j.Flags.OnBadInput != onBadSkip || j.resume.isLocalClockError(rejection)
+func (b *bookmarkSink) stopsAtRejection(rejection error) bool {
+	return b.Flags.DLQ == "" && b.Flags.OnBadInput != onBadSkip || b.resume.isLocalClockError(rejection)
 }
 
 // flushUntilCheckpointerStops waits for all outcomes, as flushAndClose does. If the checkpointer stops before that, it closes the producer at once and
 // returns true.
-func (j *job) flushUntilCheckpointerStops(ctx context.Context, accepted uint64) bool {
+func (b *bookmarkSink) flushUntilCheckpointerStops(ctx context.Context) bool {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	j.resume.checkpointer.OnStop(stop)
-	if j.flush(ctx); !j.resume.checkpointerStopped() {
+	b.resume.checkpointer.OnStop(stop)
+	if b.flush(ctx); !b.resume.checkpointerStopped() {
 		return false
 	}
-	if err := j.resume.checkpointer.Err(); !j.needsAnotherRun(err) {
-		j.own.fatal = true
-		j.errors.printLine(fmt.Sprintf("stopped: %s; the next run of the same command handles the records without an outcome", j.describeCheckpointerStop(err)))
+	if err := b.resume.checkpointer.Err(); !b.needsAnotherRun(err) {
+		b.tally.fatal = true
+		b.errors.printLine(fmt.Sprintf("stopped: %s; the next run of the same command handles the records without an outcome", b.describeCheckpointerStop(err)))
 	}
-	j.closeProducer(ctx, accepted)
+	b.closeProducer(ctx, b.recordsAccepted())
 	return true
 }
 
 // describeCheckpointerStop returns why the checkpointer has stopped, and what to do about a rejected line.
-func (j *job) describeCheckpointerStop(err error) string {
+func (b *bookmarkSink) describeCheckpointerStop(err error) string {
 	rejected, ok := errors.AsType[*checkpoint.RejectedError](err)
 	if !ok {
 		return err.Error()
 	}
 	remedy := "fix the cause, or continue past such lines with --dlq FILE or --on-bad-input skip"
-	if j.resume.isLocalClockError(err) {
+	if b.resume.isLocalClockError(err) {
 		remedy = fmt.Sprintf("the timestamp is from this machine's clock, which shows %s: compare it with the brokers' clocks", time.Now().Format(time.RFC3339))
 	}
-	return fmt.Sprintf("%s was rejected: %s; %s", j.source.LocationOf(rejected.Position), j.errors.words.Rewrite(err.Error()), remedy)
+	return fmt.Sprintf("%s was rejected: %s; %s", b.source.LocationOf(rejected.Position), b.errors.words.Rewrite(err.Error()), remedy)
 }
 
 // finishResume saves the position that the run reached, and completes the summary. It returns an error if another run must
 // follow at once.
-func (j *job) finishResume(s *Summary) error {
-	r := j.resume
+func (b *bookmarkSink) finishResume(s *Summary) error {
+	r := b.resume
+	s.status.resumes = true
 	found := r.Result()
-	j.missing = append(j.missing, found.Missing...)
+	b.missing = append(b.missing, found.Missing...)
 	if len(found.Failed) > 0 {
 		s.status.badInput, s.status.unread = true, true
 	}
-	s.Missing, s.Doubts, s.LostByKafka = j.missing, j.doubts, j.producer.Stats().DataLosses > 0
-	unsaved := j.dlq.Sync() != nil
+	s.Missing, s.Doubts, s.LostByKafka = b.missing, b.doubts, b.producer.Stats().DataLosses > 0
+	unsaved := b.dlq.Sync() != nil
 	if s.Unknown == 0 && !unsaved {
 		if r.checkpointer.MarkFinished(); s.Complete && r.checkpointer.UnconfirmedRecords() == 0 {
 			r.cursor.MarkNothingSent()
@@ -303,12 +312,12 @@ func (j *job) finishResume(s *Summary) error {
 	}
 	r.checkpointer.Close()
 	switch err := r.checkpointer.Err(); {
-	case j.needsAnotherRun(err):
+	case b.needsAnotherRun(err):
 		return err
 	case err != nil, s.Unknown > 0, unsaved, r.checkpointer.UnconfirmedRecords() > 0:
 		return nil // the summary reports it
 	}
-	err := r.Settle(follow.End{Complete: s.Complete, Stopped: j.own.stopped, Accepted: j.own.lastTag, CaughtUp: r.cursor.CaughtUp})
+	err := r.Settle(follow.End{Complete: s.Complete, Stopped: b.tally.stopped, Accepted: b.tally.lastTag, CaughtUp: r.cursor.CaughtUp})
 	s.Complete = s.Complete && !s.status.unread
 	return err
 }

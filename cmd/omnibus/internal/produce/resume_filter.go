@@ -14,17 +14,16 @@ import (
 const recordBytesMin = 7
 
 // assignPartitionIfUnsent reports whether the record is left to send. If so, it sets the partition, which is the same in every run.
-// given is the partition that the input or a flag gives.
-func (j *job) assignPartitionIfUnsent(ctx context.Context, record *omnibus.Record, given omnibus.Partition) bool {
-	r := j.resume
-	partition, explicit := given.Explicit()
+func (b *bookmarkSink) assignPartitionIfUnsent(ctx context.Context, record *omnibus.Record) bool {
+	r := b.resume
+	partition, explicit := record.Partition.Explicit()
 	if !explicit {
 		partition = r.cursor.Partition(record.Key, record.Tag)
 	}
 	r.Assigned(partition, record.Tag)
 	if !r.cursor.SendsAllRemaining(partition, record.Tag) || r.ruleGuessed {
-		if record.Partition = given; j.skipIfFinished(ctx, partition, record) { // a dead letter has the given partition
-			j.own.alreadySent++
+		if b.skipIfFinished(ctx, partition, record) {
+			b.tally.alreadySent++
 			return false
 		}
 	}
@@ -34,10 +33,10 @@ func (j *job) assignPartitionIfUnsent(ctx context.Context, record *omnibus.Recor
 
 // skipIfFinished reports whether an earlier run finished the record, or the run ends before it. If the earlier run may have ended
 // before it wrote the record's dead letter, it is written now.
-func (j *job) skipIfFinished(ctx context.Context, partition int32, record *omnibus.Record) bool {
-	r := j.resume
+func (b *bookmarkSink) skipIfFinished(ctx context.Context, partition int32, record *omnibus.Record) bool {
+	r := b.resume
 	if !r.appended && r.IsAppended() {
-		if !j.waitForPendingRecords(ctx) {
+		if !b.waitForPendingRecords(ctx) {
 			return true
 		}
 		r.appended = true
@@ -54,12 +53,12 @@ func (j *job) skipIfFinished(ctx context.Context, partition int32, record *omnib
 	for drained := true; drained && !r.checkpointerStopped(); {
 		from := r.cursor.PartitionStartPosition(partition)
 		drain := func() bool {
-			drained = j.waitForPendingRecords(ctx)
+			drained = b.waitForPendingRecords(ctx)
 			return drained
 		}
 		action, _ := r.cursor.Decide(partition, &line, drain, func(doubt *checkpoint.InDoubtError) bool {
 			r.confirmGuessedRule(line.Position)
-			return j.resendLineInDoubt(doubt)
+			return b.resendLineInDoubt(doubt)
 		})
 		r.confirmGuessedRule(line.Position)
 		switch action {
@@ -68,17 +67,17 @@ func (j *job) skipIfFinished(ctx context.Context, partition int32, record *omnib
 			return false
 		case checkpoint.Skip:
 			if r.cursor.PartitionStartPosition(partition) > from {
-				j.own.foundInLog++
+				b.tally.foundInLog++
 			}
 			return true
 		case checkpoint.DeadLetter:
-			if j.passEarlierRejection(record) {
+			if b.passEarlierRejection(record) {
 				return true
 			}
 		}
 	}
-	j.own.unread = true
-	j.stop.Store(true)
+	b.tally.unread = true
+	b.stop.Store(true)
 	return true
 }
 
@@ -87,24 +86,24 @@ var errRejectedEarlier = errors.New("rejected in an earlier run")
 
 // passEarlierRejection reports a record that was rejected in an earlier run, and writes its dead letter. If this run cannot pass rejected
 // lines, it stops the checkpointer and returns false.
-func (j *job) passEarlierRejection(record *omnibus.Record) bool {
-	where := j.source.LocationOf(record.Tag)
-	if j.stopsAtRejection(errRejectedEarlier) {
-		j.resume.checkpointer.Stop(fmt.Errorf("%s was %w, and is not sent again: continue with --dlq FILE, which keeps it, or --on-bad-input skip",
+func (b *bookmarkSink) passEarlierRejection(record *omnibus.Record) bool {
+	where := b.source.LocationOf(record.Tag)
+	if b.stopsAtRejection(errRejectedEarlier) {
+		b.resume.checkpointer.Stop(fmt.Errorf("%s was %w, and is not sent again: continue with --dlq FILE, which keeps it, or --on-bad-input skip",
 			where, errRejectedEarlier))
 		return false
 	}
-	j.errors.printLine(fmt.Sprintf("%s was %v", where, errRejectedEarlier))
-	j.writeDeadLetter(j.newDeadLetter(record, errRejectedEarlier.Error(), classOther))
-	j.resume.checkpointer.MarkDeadLettered(record.Tag)
+	b.errors.printLine(fmt.Sprintf("%s was %v", where, errRejectedEarlier))
+	b.writeDeadLetter(b.newDeadLetter(record, errRejectedEarlier.Error(), classOther))
+	b.resume.checkpointer.MarkDeadLettered(record.Tag)
 	return true
 }
 
 // waitForPendingRecords waits until no record is open. If it returns false the run ends, and the next one reads the current record again.
-func (j *job) waitForPendingRecords(ctx context.Context) bool {
-	if j.flush(ctx) != nil {
-		j.own.unread = true
-		j.stop.Store(true)
+func (b *bookmarkSink) waitForPendingRecords(ctx context.Context) bool {
+	if b.flush(ctx) != nil {
+		b.tally.unread = true
+		b.stop.Store(true)
 		return false
 	}
 	return true
@@ -112,14 +111,14 @@ func (j *job) waitForPendingRecords(ctx context.Context) bool {
 
 // markRejected records in the checkpointer that the producer did not accept a record. The caller must call the returned function
 // after it has written the record's dead letter.
-func (j *job) markRejected(ctx context.Context, r *omnibus.Record, tooLarge bool) (kept func()) {
+func (b *bookmarkSink) markRejected(ctx context.Context, r *omnibus.Record, tooLarge bool) (kept func()) {
 	partition, _ := r.Partition.Explicit()
-	position, left := r.Tag, j.resume.cursor
-	if !left.MarkRejected(partition, position, tooLarge, true) && !(j.waitForPendingRecords(ctx) && left.MarkRejected(partition, position, tooLarge, false)) {
+	position, left := r.Tag, b.resume.cursor
+	if !left.MarkRejected(partition, position, tooLarge, true) && !(b.waitForPendingRecords(ctx) && left.MarkRejected(partition, position, tooLarge, false)) {
 		return func() {}
 	}
 	return func() {
-		j.resume.checkpointer.MarkDeadLettered(position)
-		j.resume.checkpointer.Sync() // before the partition's next record takes the sequence number of this one
+		b.resume.checkpointer.MarkDeadLettered(position)
+		b.resume.checkpointer.Sync() // before the partition's next record takes the sequence number of this one
 	}
 }

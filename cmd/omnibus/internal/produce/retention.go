@@ -28,23 +28,23 @@ type retentionCheck struct {
 }
 
 // checkRetention counts a record that is older than its topic's retention. Brokers accept such records, and delete them soon.
-func (j *job) checkRetention(ctx context.Context, r *omnibus.Record) {
+func (s *producerSink) checkRetention(ctx context.Context, r *omnibus.Record) {
 	topic, age := r.Topic, time.Since(r.Timestamp)
-	if age <= retention.AgeMin || j.journal != nil { // a journal checks the age at which a record arrives
+	if age <= retention.AgeMin {
 		return
 	}
-	kept := j.own.retentions[topic]
+	kept := s.retentions[topic]
 	if kept == nil {
 		kept = new(retentionCheck)
-		j.own.retentions[topic] = kept
+		s.retentions[topic] = kept
 	}
-	if kept.expired == 0 && j.runsUntilSignal() { // the count at the end would come too late
-		defer j.printExpiredCounts()
+	if kept.expired == 0 && s.runsUntilSignal() { // the count at the end would come too late
+		defer s.printExpiredCounts()
 	}
 	if !kept.known && kept.attempts < retentionAttemptsMax {
 		kept.attempts++
 		kept.ages = append(kept.ages, age)
-		if settings := describeTopicConfig(ctx, j.config, topic); settings != nil {
+		if settings := describeTopicConfig(ctx, s.config, topic); settings != nil {
 			kept.known, kept.period, kept.ageMax = true, timestamp.Retention(settings), admin.MaxTimestampAge(settings)
 			for _, age := range kept.ages {
 				kept.count(age)
@@ -62,13 +62,13 @@ func (r *retentionCheck) count(age time.Duration) {
 }
 
 // checkDelays reports batches that have waited longer than their topic's retention, because their records keep their timestamps.
-func (j *job) checkDelays() (stop func()) {
-	j.delays.Expired = func(topic string, age, period time.Duration) {
-		j.config.Logger.Error("records have waited longer than the retention of their topic: the brokers may delete them soon",
+func (s *producerSink) checkDelays() (stop func()) {
+	s.delays.Expired = func(topic string, age, period time.Duration) {
+		s.config.Logger.Error("records have waited longer than the retention of their topic: the brokers may delete them soon",
 			"topic", topic, "waited", age, "retention", period)
 	}
-	return j.delays.Start(context.Background(), func(ctx context.Context, topic string) (map[string]string, error) {
-		return describeTopicConfig(ctx, j.config, topic), nil // a run may lack the right to read them
+	return s.delays.Start(context.Background(), func(ctx context.Context, topic string) (map[string]string, error) {
+		return describeTopicConfig(ctx, s.config, topic), nil // a run may lack the right to read them
 	})
 }
 
@@ -89,19 +89,19 @@ func describeTopicConfig(ctx context.Context, cluster omnibus.Config, topic stri
 }
 
 // printSizeLimit prints the limit of a topic that has rejected a record for its size. The broker's error does not have it.
-func (j *job) printSizeLimit(ctx context.Context) {
-	if topic := j.tooLargeTopic.Load(); topic != nil {
-		if limit := describeTopicConfig(ctx, j.config, *topic)["max.message.bytes"]; limit != "" {
-			j.errors.printLine(fmt.Sprintf("topic %s accepts up to %s bytes; to raise the limit: omnibus topic alter %[1]s --config max.message.bytes=…", *topic, limit))
+func (s *producerSink) printSizeLimit(ctx context.Context) {
+	if topic := s.tooLargeTopic.Load(); topic != nil {
+		if limit := describeTopicConfig(ctx, s.config, *topic)["max.message.bytes"]; limit != "" {
+			s.errors.printLine(fmt.Sprintf("topic %s accepts up to %s bytes; to raise the limit: omnibus topic alter %[1]s --config max.message.bytes=…", *topic, limit))
 		}
 	}
 }
 
 // printExpiredCounts prints, for each topic, the number of records that are older than its retention.
-func (j *job) printExpiredCounts() {
-	for _, topic := range slices.Sorted(maps.Keys(j.own.retentions)) {
-		if kept := j.own.retentions[topic]; kept.expired > 0 {
-			fmt.Fprintf(j.factory.IO.Err, "omnibus: %s of the records are older than the retention of topic %s (retention.ms=%d): the brokers will delete them soon\n",
+func (s *producerSink) printExpiredCounts() {
+	for _, topic := range slices.Sorted(maps.Keys(s.retentions)) {
+		if kept := s.retentions[topic]; kept.expired > 0 {
+			fmt.Fprintf(s.factory.IO.Err, "omnibus: %s of the records are older than the retention of topic %s (retention.ms=%d): the brokers will delete them soon\n",
 				cli.FormatCount(kept.expired), topic, kept.period.Milliseconds())
 		}
 	}

@@ -69,7 +69,7 @@ func TestGivingUpNeedsTimeoutsAndASilenceOfAWholeDelivery(t *testing.T) {
 		reading, giveUp := context.WithCancelCause(t.Context())
 		defer giveUp(nil)
 		j.abort = giveUp
-		w := &monitor{job: j, ackedAt: time.Now()}
+		w := &monitor{sink: j, ackedAt: time.Now()}
 		timeout := &omnibus.RecordError{Err: omnibus.ErrDeliveryTimeout}
 		look := func(after time.Duration, want bool, what string) {
 			t.Helper()

@@ -3,6 +3,7 @@ package produce
 import (
 	"io"
 
+	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/service"
 )
@@ -22,10 +23,10 @@ func (w *options) startObserving(f *cli.Factory) (stop func(), err error) {
 
 // watch shows the run's producer to those who observe it. rejected returns the number of records that Kafka has rejected, and
 // refusal why no record is accepted.
-func (j *job) watch(rejected func() int64, refusal func() error) {
-	j.observer.SetProducer(j.producer)
-	j.service.Watch(func() service.State {
-		return service.State{Producer: j.producer, Rejected: rejected(), JournalErr: refusal()}
+func (r *run) watch(producer *omnibus.Producer, rejected func() int64, refusal func() error) {
+	r.observer.SetProducer(producer)
+	r.service.Watch(func() service.State {
+		return service.State{Producer: producer, Rejected: rejected(), JournalErr: refusal()}
 	})
 }
 

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
@@ -72,18 +71,18 @@ func TestNoRecordExpiresOnASlowLink(t *testing.T) {
 				}
 				lines := (test.burst + 300*rate) / len(line) // 300 s of data
 				j := idle(io.Discard)
-				j.Topic, j.stallTimeout, j.Flags.Quiet = "t", 2*time.Minute, true
-				var err error
-				if j.reader, err = test.input.Open(input.Sources{Stdin: strings.NewReader(strings.Repeat(test.line+"\n", lines)), RecordBytesMax: 2000}); err != nil {
+				j.Topic, j.config, j.Flags.Quiet = "t", config, true
+				reader, err := test.input.Open(input.Sources{Stdin: strings.NewReader(strings.Repeat(test.line+"\n", lines)), RecordBytesMax: 2000})
+				if err != nil {
 					t.Fatal(err)
 				}
-				defer j.reader.Close()
-				j.source = j.reader
-				if err := j.openProducer(t.Context(), &connect.Target{Config: config}); err != nil {
+				defer reader.Close()
+				readFrom(j, reader)
+				if err := j.open(t.Context()); err != nil {
 					t.Fatal(err)
 				}
 				began := time.Now()
-				if s := j.run(t.Context()); s.Acked != uint64(lines) {
+				if s := transferAll(t, j.run); s.Acked != uint64(lines) {
 					t.Errorf("%d of %d records were acknowledged", s.Acked, lines)
 				}
 				if took := time.Since(began); took > 330*time.Second {

@@ -1,14 +1,9 @@
 package produce
 
 import (
-	"cmp"
-	"context"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"math"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
@@ -16,7 +11,8 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
 )
 
-// Summary is the result of a run. Its JSON form is the output of --summary json.
+// Summary is the result of a run. Its JSON form is the output of --summary json for records that are sent from memory;
+// see layout for the others.
 type Summary struct {
 	// Each record that was Read is either Skipped or Accepted. Each Accepted record is Acked, NotWritten or Unknown.
 	Read       uint64 `json:"read"`
@@ -62,6 +58,8 @@ type Summary struct {
 	sentOnly  bool  // acks=0: the Acked records were only sent
 	connsLost int64 // connections lost
 	status    runStatus
+	journal   journalResult
+	files     follow.Result
 }
 
 // runStatus holds the details for the summary's text and exit code.
@@ -72,6 +70,7 @@ type runStatus struct {
 	deadLetters, lost                             uint64 // written to the dead-letter file; lost if writing failed
 	foundInLog                                    uint64 // not sent, because the topic has them after the bookmark
 	aborted                                       uint64 // by an aborted transaction
+	lostByJournal                                 bool   // stored records are missing from the journal
 	transactions                                  bool   // --transaction was given
 	resumes                                       bool   // the next run continues where this one ended
 	last                                          string // place of the last accepted record, if the user has to continue after it
@@ -102,58 +101,27 @@ type PartitionSummary struct {
 	LastOffset  int64  `json:"last_offset"`
 }
 
-// summary returns the summary. All work must have ended.
-func (j *job) summary(ctx context.Context, took time.Duration) *Summary {
-	stats := j.producer.Stats()
-	s := &Summary{
-		Read: j.recordsRead(), Skipped: j.own.skipped, NotWritten: j.outcomes.counts().notWritten,
-		Retries: uint64(stats.Retries), Bytes: j.own.bytes, ThrottledSeconds: stats.Throttled.Seconds(),
-		AckMillis:  quantiles{milliseconds(stats.AckLatency.Quantile(0.50)), milliseconds(stats.AckLatency.Quantile(0.99))},
-		Partitions: j.outcomes.partitions(), Cluster: j.cluster, Topic: j.Topic, sentOnly: j.outcomes.sentOnly, connsLost: stats.ConnectionsLost,
-		status: runStatus{
-			interrupted: cli.Interrupted(ctx) || j.own.hungUp, badInput: j.own.badInput, stopped: j.own.stopped, unread: j.own.unread, fatal: j.own.fatal || stats.Panics > 0,
-			leftOut: j.own.leftOut, foundInLog: j.own.foundInLog, resumes: j.resume != nil, bad: j.own.lastBad, skipsLines: j.Input.SkipLines > 0,
-		},
-	}
-	for _, b := range stats.Brokers {
-		s.ReceiveWindowBytes = max(s.ReceiveWindowBytes, b.ReceiveWindowBytes)
-	}
-	for i := range s.Partitions {
-		s.Acked += s.Partitions[i].Acked
-		if j.Topic != "" {
-			s.Partitions[i].Topic = ""
-		}
-	}
-	if j.Topic == "" {
-		s.Topic = strings.Join(slices.Sorted(maps.Keys(j.own.topics)), ",")
-	}
-	if s.sentOnly && s.connsLost > 0 { // the brokers do not report which records they rejected
-		s.Acked, s.Partitions = 0, []PartitionSummary{}
-	}
-	s.Accepted = s.Read - s.Skipped
-	s.Unknown = s.Accepted - s.Acked - s.NotWritten // includes records without any outcome
-	if j.transactions != nil {
-		j.transactions.fillSummary(s)
-	}
-	if j.own.lastTag > 0 && j.resume == nil && j.transactions == nil {
-		s.status.last = j.source.LocationOf(j.own.lastTag).String()
-	}
-	s.Notes = j.source.Warnings()
-	s.Created = j.created.Topics()
-	s.setTime(took)
-	if j.runsUntilSignal() && s.status.interrupted {
-		s.status.interrupted, s.status.followed = false, true
-	}
-	s.Complete = !s.status.followed && !s.status.interrupted && !s.status.fatal && !s.status.stopped && !s.status.unread
-	return s
+// journalResult is what a journal has done. rejected and waiting include the records of earlier runs.
+type journalResult struct {
+	dir        string
+	stored     uint64
+	earlier    int64 // records that were in the journal at the start
+	rejected   uint64
+	waiting    int64
+	incomplete bool // records of earlier runs are missing
+	isPartial  bool // the input has further records, which were not read
+}
+
+// setEnd records how the reading has ended. A signal is the normal end of a followed input.
+func (s *Summary) setEnd(signaled, followed bool) {
+	t := &s.status
+	signaled = signaled || t.interrupted
+	t.interrupted = signaled && !followed
+	t.followed = signaled && followed
+	s.Complete = !signaled && !t.fatal && !t.stopped && !t.unread
 }
 
 func milliseconds(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
-
-// formatSeconds formats a time of the summary.
-func formatSeconds(n float64) string {
-	return cli.FormatDuration(time.Duration(n * float64(time.Second)))
-}
 
 // setTime sets the duration and the rate.
 func (s *Summary) setTime(took time.Duration) {
@@ -165,159 +133,29 @@ func (s *Summary) setTime(took time.Duration) {
 
 // exitCode returns the most serious exit code that applies.
 func (s *Summary) exitCode() int {
+	t := &s.status
+	leavesRecords := s.journal.waiting > 0
+	wroteNone := s.NotWritten > 0 && s.Acked == 0 && s.Unknown == 0
+	staysUnknown := s.Unknown > 0 && !t.followed // if followed, the next run finds out
+
 	return cli.MostSevere(
-		cli.ExitCodeIf(s.status.interrupted, cli.ExitInterrupted),
-		cli.ExitCodeIf(s.status.fatal || s.NotWritten > 0 && s.Acked == 0 && s.Unknown == 0, cli.ExitFatal),
-		cli.ExitCodeIf(s.Unknown > 0 && !s.status.followed || s.status.leftOut > 0, cli.ExitUnknown), // if followed, the next run finds out
-		cli.ExitCodeIf(s.LostByKafka, cli.ExitUnknown),
-		cli.ExitCodeIf(s.NotWritten > 0, cli.ExitNotWritten),
-		cli.ExitCodeIf(s.status.badInput || len(s.Missing) > 0, cli.ExitBadInput),
+		cli.ExitCodeIf(t.interrupted || (t.followed && leavesRecords), cli.ExitInterrupted),
+		cli.ExitCodeIf(t.fatal || wroteNone || leavesRecords, cli.ExitFatal),
+		cli.ExitCodeIf(staysUnknown || t.leftOut > 0 || s.LostByKafka || t.lostByJournal, cli.ExitUnknown),
+		cli.ExitCodeIf(s.NotWritten > 0 || s.journal.rejected > 0, cli.ExitNotWritten),
+		cli.ExitCodeIf(t.badInput || len(s.Missing) > 0, cli.ExitBadInput),
 	)
-}
-
-const lostByKafkaText = "; Kafka has lost records after it acknowledged them, as logged above"
-
-// text returns the summary as one sentence.
-func (s *Summary) text() string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "omnibus: %s on %s: %s of %s records %s", cmp.Or(s.Topic, "replay"), s.Cluster, cli.FormatCount(s.Acked), cli.FormatCount(s.Read),
-		ackedLabel(s.sentOnly && s.connsLost == 0))
-	fmt.Fprintf(&b, ", %s not written, %s unknown", cli.FormatCount(s.NotWritten), cli.FormatCount(s.Unknown))
-	if s.Skipped > 0 {
-		fmt.Fprintf(&b, ", %s skipped", cli.FormatCount(s.Skipped))
-	}
-	if s.Skipped > 0 && s.status.fatal {
-		b.WriteString(" (never sent)")
-	}
-	fmt.Fprintf(&b, " in %s", formatSeconds(s.Seconds))
-	switch {
-	case s.Acked > 0 && s.sentOnly:
-		fmt.Fprintf(&b, " (%s records/s)", cli.FormatCount(uint64(s.RecordsPerSecond)))
-	case s.Acked > 0:
-		fmt.Fprintf(&b, " (%s records/s, ack p50 %s, p99 %s)", cli.FormatCount(uint64(s.RecordsPerSecond)),
-			formatSeconds(s.AckMillis.P50/1000), formatSeconds(s.AckMillis.P99/1000))
-	}
-	if s.ThrottledSeconds > 0 {
-		fmt.Fprintf(&b, "; throttled for %s by the brokers' quotas", formatSeconds(s.ThrottledSeconds))
-	} else if s.ReceiveWindowBytes > 0 {
-		fmt.Fprintf(&b, "; the brokers accept only %d KiB per connection and round trip: raise their socket.receive.buffer.bytes, or set it to -1",
-			s.ReceiveWindowBytes>>10)
-	}
-	if s.sentOnly && s.connsLost > 0 {
-		fmt.Fprintf(&b, "; brokers closed the connection %s, which is how they reject records with acks=0: any of them may be lost",
-			cli.FormatCountWithNoun(uint64(s.connsLost), "time"))
-	}
-	if s.status.fatal && s.Acked == 0 && s.Unknown == 0 { // records that were never accepted do not count as not written
-		b.WriteString("; this run wrote nothing")
-	}
-	b.WriteString(createdText(s.Created))
-	b.WriteString(s.status.text(s.Acked > 0))
-	b.WriteString(formatResent(s.Doubts))
-	if s.LostByKafka {
-		b.WriteString(lostByKafkaText)
-	}
-	if len(s.Missing) > 0 {
-		b.WriteString("; lines of the log were not sent because they are gone or cannot be read, as reported above")
-	}
-	return b.String()
-}
-
-// createdText returns the part of a summary about new topics, which may show that a name was misspelt.
-func createdText(topics []string) string {
-	switch len(topics) {
-	case 0:
-		return ""
-	case 1:
-		return "; created the topic " + topics[0]
-	}
-	return "; created the topics " + strings.Join(topics, ", ")
-}
-
-// ackedLabel returns the word for finished records. With acks=0 they are only sent.
-func ackedLabel(sentOnly bool) string {
-	if sentOnly {
-		return "sent"
-	}
-	return "acked"
-}
-
-// text returns the part of the summary after the counts. sent reports whether some of the input is in the topic.
-func (t *runStatus) text(sent bool) string {
-	var b strings.Builder
-	if t.leftOut > 0 {
-		fmt.Fprintf(&b, "; %s skipped because they may already have been written (--in-doubt sends them too)", cli.FormatCount(t.leftOut))
-	}
-	if t.foundInLog > 0 {
-		fmt.Fprintf(&b, "; %s more not sent because the topic already has identical records at their position", cli.FormatCount(t.foundInLog))
-	}
-	if t.deadLetters > 0 {
-		fmt.Fprintf(&b, "; %s kept in the dead-letter file", cli.FormatCount(t.deadLetters-t.lost))
-	}
-	if t.lost > 0 {
-		fmt.Fprintf(&b, ", %s lost because it could not be written", cli.FormatCount(t.lost))
-	}
-	if t.aborted > 0 {
-		fmt.Fprintf(&b, "; a transaction was aborted, which discards %s of them", cli.FormatCount(t.aborted))
-	}
-	switch {
-	case t.followed:
-		b.WriteString("; stopped by a signal, the next run continues from here")
-	case t.interrupted:
-		b.WriteString("; interrupted, the rest of the input was not read")
-		if t.last != "" {
-			b.WriteString(": the last record came from " + t.last)
-		}
-	case t.fatal:
-		b.WriteString("; gave up, the rest of the input was not read")
-	case t.stopped:
-		b.WriteString("; stopped at bad input, the rest was not read: " + t.badInputAdvice(sent))
-	case t.unread:
-		b.WriteString("; some of the input was not read")
-	}
-	return b.String()
-}
-
-// badInputAdvice returns how to continue after a stop at bad input.
-func (t *runStatus) badInputAdvice(sent bool) string {
-	switch {
-	case t.resumes && t.bad.endsFile:
-		return "fix it, keep the lines that were sent as they are, and run the command again"
-	case t.resumes:
-		return "fix that line and run the command again, or continue past it with " + t.skipBadInputHint()
-	case t.bad.endsFile && sent:
-		return "these counts cover the records before it, so fix it and send only the rest"
-	case t.bad.endsFile:
-		return "fix it and run the command again"
-	case !sent:
-		return t.skipBadInputHint() + " continues past it"
-	}
-	rest := "the input starting at that line"
-	if t.bad.belowHeader {
-		rest = "the header row and " + rest
-	}
-	if t.skipsLines {
-		rest += ", without --skip-lines"
-	}
-	return "these counts cover the records before it, so fix it and send " + rest + " (" + t.skipBadInputHint() + " would have continued)"
-}
-
-// skipBadInputHint returns the flags that continue after bad input.
-func (t *runStatus) skipBadInputHint() string {
-	if t.transactions { // --dlq and --transaction exclude each other
-		return "--on-bad-input skip"
-	}
-	return "--on-bad-input skip or dlq"
 }
 
 // report prints the summary and returns the exit code as an error, or nil for 0. If standard output is closed, neither the
 // outcome nor the exit code changes.
-func (s *Summary) report(io *cli.IO, flags *Flags) error {
+func (s *Summary) report(io *cli.IO, flags *Flags, as layout) error {
 	code := s.exitCode()
 	if !flags.Quiet || code != cli.ExitOK {
-		fmt.Fprintln(summaryOutput(io, code), s.text())
+		fmt.Fprintln(summaryOutput(io, code), "omnibus:", as.text(s))
 	}
 	if flags.Summary == summaryJSON {
-		if err := json.NewEncoder(io.Out).Encode(s); err != nil {
+		if err := as.json(s, json.NewEncoder(io.Out)); err != nil {
 			fmt.Fprintf(io.Err, "omnibus: write the summary: %v\n", err)
 		}
 	}

@@ -41,6 +41,10 @@ func TestExitCodeOfASummary(t *testing.T) {
 		{"interrupted with all acked", Summary{Acked: 1, status: runStatus{interrupted: true}}, cli.ExitInterrupted},
 		{"a signal ended the following in an outage", Summary{Acked: 1, Unknown: 1, status: runStatus{followed: true}}, cli.ExitOK},
 		{"refused while following", Summary{Acked: 1, NotWritten: 1, status: runStatus{followed: true}}, cli.ExitNotWritten},
+		{"records stay in the journal", Summary{journal: journalResult{waiting: 1}}, cli.ExitFatal},
+		{"a signal left records in the journal", Summary{journal: journalResult{waiting: 1}, status: runStatus{followed: true}}, cli.ExitInterrupted},
+		{"stored and rejected", Summary{journal: journalResult{stored: 2, rejected: 1}}, cli.ExitNotWritten},
+		{"missing from the journal", Summary{status: runStatus{lostByJournal: true}}, cli.ExitUnknown},
 		{"letters that were lost", Summary{Acked: 3, NotWritten: 1, status: runStatus{deadLetters: 1, lost: 1}}, cli.ExitNotWritten},
 	} {
 		if got := test.s.exitCode(); got != test.want {
@@ -56,7 +60,7 @@ func TestSummaryJSONHasExactlyItsDocumentedNames(t *testing.T) {
 		status: runStatus{deadLetters: 7, leftOut: 2},
 	}
 	s.setTime(1500 * time.Millisecond)
-	s.report(io, &Flags{Summary: summaryJSON})
+	s.report(io, &Flags{Summary: summaryJSON}, sentLayout)
 	var fields map[string]any
 	if err := json.Unmarshal(stdout.Bytes(), &fields); err != nil {
 		t.Fatalf("%v: %s", err, stdout)
@@ -110,7 +114,7 @@ func TestQuietTellsNothingButTrouble(t *testing.T) {
 		{Summary{Acked: 1, NotWritten: 1}, "1 not written"},
 	} {
 		io, _, stderr := streams()
-		test.s.report(io, &Flags{Quiet: true})
+		test.s.report(io, &Flags{Quiet: true}, sentLayout)
 		if got := stderr.String(); !strings.Contains(got, test.want) || test.want == "" && got != "" {
 			t.Errorf("%+v: %q", test.s, got)
 		}
@@ -120,7 +124,7 @@ func TestQuietTellsNothingButTrouble(t *testing.T) {
 func TestAClosedStandardOutputDoesNotChangeTheExitCode(t *testing.T) {
 	io, _, stderr := streams()
 	io.Out = brokenWriter{}
-	if err := (&Summary{Acked: 1}).report(io, &Flags{Summary: summaryJSON}); err != nil {
+	if err := (&Summary{Acked: 1}).report(io, &Flags{Summary: summaryJSON}, sentLayout); err != nil {
 		t.Errorf("error %v, want none", err)
 	}
 	if !strings.Contains(stderr.String(), "write the summary") {
@@ -133,15 +137,15 @@ type brokenWriter struct{}
 func (brokenWriter) Write([]byte) (int, error) { return 0, errors.New("closed") }
 
 func TestJournalSummary_DoesNotClaimRecordsThatKafkaLost(t *testing.T) {
-	s := journalSummary{Read: 1, Stored: 1, LostByKafka: true}
-	if text := s.text(&journalRun{job: &job{options: new(options)}}); strings.Contains(text, "Kafka has acknowledged all") || !strings.Contains(text, "has lost records") {
+	s := Summary{Read: 1, journal: journalResult{stored: 1}, LostByKafka: true}
+	if text := s.storedText(); strings.Contains(text, "Kafka has acknowledged all") || !strings.Contains(text, "has lost records") {
 		t.Error(text)
 	}
 }
 
 func TestJournalSummary_DoesNotSpeakOfAllWhileRecordsAreUnread(t *testing.T) {
-	s := journalSummary{Read: 1, Stored: 1, isPartial: true}
-	if text := s.text(&journalRun{job: &job{options: new(options)}}); !strings.HasSuffix(text, "; Kafka has acknowledged these") {
+	s := Summary{Read: 1, journal: journalResult{stored: 1, isPartial: true}}
+	if text := s.storedText(); !strings.HasSuffix(text, "; Kafka has acknowledged these") {
 		t.Error(text)
 	}
 }

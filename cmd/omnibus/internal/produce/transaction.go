@@ -17,6 +17,7 @@ import (
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
 )
 
 // TransactionAll is the value of --transaction for one transaction with all of the input.
@@ -25,29 +26,28 @@ const TransactionAll = "all"
 // transactionTimeout is the timeout of a transaction. It is the brokers' default limit (transaction.max.timeout.ms).
 const transactionTimeout = 15 * time.Minute
 
-// transactions holds the state of --transaction.
-type transactions struct {
+// transactionSink sends records in transactions: --transaction.
+type transactionSink struct {
+	*producerSink
 	size      uint64 // records in each transaction; 0 for all records in one
 	tx        *omnibus.Tx
-	open      uint64 // records in tx
+	pending   uint64 // records in tx
 	committed uint64
 	unknown   uint64 // records of the last transaction if its commit has an unknown outcome
 	aborted   uint64 // records of an aborted transaction
 }
 
-// parseTransaction parses --transaction. It returns nil if the text is empty. The error names the flags that exclude
-// --transaction.
-func parseTransaction(text string, flags *Flags, resumes bool) (*transactions, error) {
+// parseTransaction parses --transaction. It returns the number of records in each transaction, or 0 for all. The error names
+// the flags that exclude --transaction.
+func parseTransaction(text string, flags *Flags, resumes bool) (size uint64, err error) {
 	if text == "" {
-		return nil, nil
+		return 0, nil
 	}
-	t := &transactions{}
 	if text != TransactionAll {
-		size, err := strconv.ParseUint(text, 10, 63)
+		size, err = strconv.ParseUint(text, 10, 63)
 		if err != nil || size == 0 {
-			return nil, fmt.Errorf("--transaction is %q, want all, or the number of records per transaction", text)
+			return 0, fmt.Errorf("--transaction is %q, want all, or the number of records per transaction", text)
 		}
-		t.size = size
 	}
 	var errs []error
 	for flag, given := range map[string]bool{"--resume": resumes, "--dlq": flags.DLQ != "", "--output": flags.Output != ""} {
@@ -55,7 +55,7 @@ func parseTransaction(text string, flags *Flags, resumes bool) (*transactions, e
 			errs = append(errs, fmt.Errorf("--transaction cannot be used with %s: records that were already reported could still be aborted", flag))
 		}
 	}
-	return t, errors.Join(errs...)
+	return size, errors.Join(errs...)
 }
 
 // configureTransactions sets the producer settings that transactions need, unless the user has set them.
@@ -66,21 +66,57 @@ func configureTransactions(config *omnibus.Config, id string) {
 	config.MaxBlock = cmp.Or(config.MaxBlock, config.TransactionTimeout)
 }
 
-// enqueue enqueues a record in the open transaction. It begins one if there is none.
-func (t *transactions) enqueue(ctx context.Context, p *omnibus.Producer, r *omnibus.Record, callback func(omnibus.Ack, error)) (err error) {
+func (t *transactionSink) connect(ctx context.Context) (*connect.Target, error) {
+	t.Connect.Sends = true
+	target, err := t.Connect.Open(ctx, t.factory, t.settings...)
+	if err != nil {
+		return nil, err
+	}
+	configureTransactions(&target.Config, transactionalID(t.Topic, t.Files))
+	return target, nil
+}
+
+func (t *transactionSink) send(ctx context.Context, record *omnibus.Record) bool {
+	if !record.Timestamp.IsZero() {
+		t.noteTimestamp(ctx, record)
+	}
+	if err := t.enqueue(ctx, record); err != nil { // the rejection ends the transaction
+		t.tally.skipped++
+		t.stopAt(ctx, record.Tag, asSkipped(err))
+		return false
+	}
+
+	t.pending++
+	t.countAccepted(record)
+	if t.Flags.Sync && !t.awaitOutcome(ctx) {
+		return false
+	}
+	return t.commitIfFull(ctx)
+}
+
+// enqueue waits for the rate limit, then enqueues a record in the open transaction. It begins one if there is none.
+func (t *transactionSink) enqueue(ctx context.Context, record *omnibus.Record) (err error) {
+	if err := t.throttle(ctx, record); err != nil {
+		return err
+	}
 	if t.tx == nil {
-		if t.tx, err = p.Begin(ctx); err != nil {
+		if t.tx, err = t.producer.Begin(ctx); err != nil {
 			return err
 		}
 	}
-	if err = t.tx.EnqueueFunc(ctx, *r, callback); err == nil {
-		t.open++
+	return t.tx.EnqueueFunc(ctx, *record, nil)
+}
+
+// stopAt records that a failure has ended the reading at a record.
+func (t *transactionSink) stopAt(ctx context.Context, tag uint64, why string) {
+	t.tally.unread = true
+	if !cli.Interrupted(ctx) {
+		t.failAt(tag, why)
 	}
-	return err
 }
 
 // commit commits the open transaction, if there is one.
-func (t *transactions) commit(ctx context.Context) error {
+func (t *transactionSink) commit(ctx context.Context) error {
 	if t.tx == nil {
 		return nil
 	}
@@ -88,55 +124,58 @@ func (t *transactions) commit(ctx context.Context) error {
 	var unknown *omnibus.UnknownCommitError
 	switch {
 	case err == nil:
-		t.committed += t.open
+		t.committed += t.pending
 	case errors.As(err, &unknown):
-		t.unknown = t.open
+		t.unknown = t.pending
 	default:
-		t.aborted = t.open
+		t.aborted = t.pending
 	}
-	t.tx, t.open = nil, 0
+	t.tx, t.pending = nil, 0
 	return err
 }
 
-// abort aborts the open transaction, if there is one.
-func (t *transactions) abort(ctx context.Context) {
+// abortOpen aborts the open transaction, if there is one.
+func (t *transactionSink) abortOpen(ctx context.Context) {
 	if t.tx != nil {
 		t.tx.Abort(ctx)
-		t.aborted, t.tx, t.open = t.open, nil, 0
+		t.aborted, t.tx, t.pending = t.pending, nil, 0
 	}
 }
 
 // commitIfFull commits a transaction as soon as it has all its records, since the next one may be long in coming. It reports whether
 // to continue.
-func (j *job) commitIfFull(ctx context.Context) bool {
-	t := j.transactions
-	if t.open != t.size {
+func (t *transactionSink) commitIfFull(ctx context.Context) bool {
+	if t.pending != t.size {
 		return true
 	}
 	err := t.commit(ctx)
-	if j.own.unread = j.own.unread || err != nil; err != nil && !cli.Interrupted(ctx) {
-		j.own.fatal = true
-		j.errors.printLine(cli.MoveHintToOwnLine(fmt.Sprintf("%s: gave up here: %v", j.source.LocationOf(j.own.lastTag), err)))
+	if err != nil {
+		t.stopAt(ctx, t.tally.lastTag, err.Error())
 	}
 	return err == nil
 }
 
+func (t *transactionSink) drain(ctx context.Context) {
+	t.endTransaction(ctx)
+	t.producerSink.drain(ctx)
+}
+
 // endTransaction commits the open transaction if it has all of its input. Otherwise it aborts it.
-func (j *job) endTransaction(ctx context.Context) {
-	t := j.transactions
-	partial := j.own.stopped || j.own.unread || j.own.fatal || ctx.Err() != nil
+func (t *transactionSink) endTransaction(ctx context.Context) {
+	partial := t.tally.stopped || t.tally.unread || t.tally.fatal || ctx.Err() != nil
 	if t.size == 0 && partial || t.unknown > 0 || t.aborted > 0 {
-		t.abort(ctx)
+		t.abortOpen(ctx)
 		return
 	}
 	if err := t.commit(context.WithoutCancel(ctx)); err != nil {
-		j.own.fatal = true
-		j.errors.printLine(err.Error())
+		t.tally.fatal = true
+		t.errors.printLine(err.Error())
 	}
 }
 
-// fillSummary sets the summary's counts from the transactions, because an aborted transaction discards acknowledged records.
-func (t *transactions) fillSummary(s *Summary) {
+// summarize sets the summary's counts from the transactions, because an aborted transaction discards acknowledged records.
+func (t *transactionSink) summarize(ctx context.Context, s *Summary) {
+	t.producerSink.summarize(ctx, s)
 	s.Acked, s.Unknown = t.committed, t.unknown
 	s.NotWritten = s.Accepted - s.Acked - s.Unknown
 	s.status.aborted, s.status.transactions = t.aborted, true

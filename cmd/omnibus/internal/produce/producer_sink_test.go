@@ -2,6 +2,7 @@ package produce
 
 import (
 	"io"
+	"log/slog"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -17,20 +18,19 @@ func TestARecordThatIsAcceptedDuringAnInterruptIsTheLast(t *testing.T) {
 		c := kafkatest.Start(t, kafkatest.InMemory(), kafkatest.Nodes(1), kafkatest.Topic("t", 1))
 		j := idle(io.Discard)
 		j.Topic = "t"
-		var err error
-		if j.reader, err = j.Input.Open(input.Sources{Stdin: strings.NewReader("one\ntwo\nthree\n"), RecordBytesMax: 100}); err != nil {
+		j.config = omnibus.Config{Brokers: c.Brokers(), Dial: c.Dial, Logger: slog.New(slog.DiscardHandler)}
+		reader, err := j.Input.Open(input.Sources{Stdin: strings.NewReader("one\ntwo\nthree\n"), RecordBytesMax: 100})
+		if err != nil {
 			t.Fatal(err)
 		}
-		defer j.reader.Close()
-		j.source = j.reader
-		if j.producer, err = omnibus.Open(t.Context(), omnibus.Config{Brokers: c.Brokers(), Dial: c.Dial}); err != nil {
+		defer reader.Close()
+		source := readFrom(j, reader)
+		if err := j.open(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		defer j.producer.Close()
-		j.sendNext(t.Context())
+		source.sendNext(t.Context())
 		j.stop.Store(true)
-		j.sendBuffered(t.Context())
-		if s := j.summary(t.Context(), 0); s.Accepted != 2 || s.Bytes != 6 || s.status.last != "standard input:2" {
+		if s := transferAll(t, j.run); s.Accepted != 2 || s.Bytes != 6 || s.status.last != "standard input:2" {
 			t.Errorf("%d records of %d bytes were accepted, up to %s; want 2 of 6 bytes", s.Accepted, s.Bytes, s.status.last)
 		}
 	})
