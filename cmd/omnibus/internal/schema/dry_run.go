@@ -14,7 +14,7 @@ import (
 
 // OpenForDryRun is like OpenWithoutRegistering, but needs no registry if all schemas are files.
 func (f *Flags) OpenForDryRun(ctx context.Context, factory *cli.Factory, cluster *connect.Flags, topic string, to *input.Options) error {
-	if f.needsRegistry() || f.hasRegistry(factory, cluster) {
+	if f.needsRegistry() || f.Registry.isNamed(factory, cluster) {
 		_, err := f.OpenWithoutRegistering(ctx, factory, cluster, topic, to)
 		for _, of := range f.givenSchemas() {
 			if e, ok := (*encoderFieldOf(to, of.key)).(*encoder); ok && e.hasNewImports {
@@ -41,12 +41,6 @@ func (f *Flags) needsRegistry() bool {
 		wanted, err := parseSpec(of.flag, of.text)
 		return err != nil || wanted.file == ""
 	})
-}
-
-// hasRegistry reports whether a flag, a variable or the configuration names a registry, or has a mistake that opening it reports.
-func (f *Flags) hasRegistry(factory *cli.Factory, cluster *connect.Flags) bool {
-	settings, err := f.Registry.settings(factory, cluster)
-	return err != nil || settings[urlSetting] != "" || cluster.Embedded
 }
 
 // emptyRegistry is a registry without schemas. It needs no connection.

@@ -62,13 +62,14 @@ func (a RegistryFlag) open(factory *cli.Factory, cluster *connect.Flags) (*regis
 	if err != nil {
 		return nil, cli.UsageError(err)
 	}
-	return &registryClient{client, said}, nil
+	return &registryClient{Client: client, settings: said, addresses: addressesOf(&config)}, nil
 }
 
 // registryClient is a registry with the user's settings for subject names.
 type registryClient struct {
 	*registry.Client
-	settings map[string]string
+	settings  map[string]string
+	addresses []string
 }
 
 // subject returns the registry's name for the schemas of a topic's keys or values. It returns an error if that name needs a
