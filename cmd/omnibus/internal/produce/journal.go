@@ -2,6 +2,7 @@ package produce
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -127,7 +128,8 @@ func (j *journalSink) open(ctx context.Context) (err error) {
 	}
 	j.config.Journal = &j.queue
 	j.config.OnFailure = j.onFailure
-	j.config.Trace = &omnibus.Trace{DataLost: j.service.OnDataLost}
+	j.config.Trace = cmp.Or(j.config.Trace, new(omnibus.Trace)) // the source may have set hooks
+	j.config.Trace.DataLost = j.service.OnDataLost
 	if err := j.config.Validate(); err != nil {
 		return cli.UsageError(err)
 	}
