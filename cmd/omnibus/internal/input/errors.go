@@ -61,11 +61,20 @@ type RecordLocation struct {
 	Line uint64
 	// ofValues reports whether Line counts the file's values instead.
 	ofValues bool
+	// inTopic reports whether File is a partition, and Line an offset.
+	inTopic bool
+}
+
+// LocationInTopic returns the place of a record that was read from Kafka. Its file is "topic/partition".
+func LocationInTopic(topic string, partition int32, offset uint64) RecordLocation {
+	return RecordLocation{File: fmt.Sprintf("%s/%d", topic, partition), Line: offset, inTopic: true}
 }
 
 // String returns "file:line", as compilers print it.
 func (o RecordLocation) String() string {
 	switch {
+	case o.inTopic:
+		return fmt.Sprintf("%s, offset %d", o.File, o.Line)
 	case o.Line == 0:
 		return o.File
 	case o.ofValues:

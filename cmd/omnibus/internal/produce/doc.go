@@ -1,4 +1,4 @@
-// Package produce is the last stage of the command: records to outcomes. It implements `omnibus produce` and `omnibus replay`. Each is
+// Package produce is the last stage of the command: records to outcomes. It implements produce, replay and copy. Each is
 // one run, which takes records from a source and gives them to a sink. It counts and reports their outcomes, and writes the failed ones
 // to a dead-letter file. Only newRun knows which source and sink the flags ask for.
 //
@@ -9,6 +9,9 @@
 //	--dry-run            streamSource    checkSink
 //	--resume             bookmarkSource  bookmarkSink
 //	--resume of folders  folderSource    journalSink
+//	copy                 topicSource     producerSink
+//	copy --resume        topicSource     copySink
+//	copy --dry-run       topicSource     checkSink
 //
 // Start with modes.go, run.go, source.go and sink.go. All runs have one Summary, and one table of exit codes in summary.go.
 //

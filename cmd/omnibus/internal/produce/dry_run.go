@@ -14,6 +14,9 @@ import (
 // dead letter.
 type checkSink struct {
 	baseSink
+	// needsCluster is set if the source asks the brokers about the topic.
+	needsCluster bool
+
 	sizes sizeCheck
 	valid uint64
 	ended string // the file whose remaining rows are all bad for a reason that was printed
@@ -33,8 +36,10 @@ func (r *run) openSchemasForDryRun(ctx context.Context) error {
 	return r.Schema.OpenForDryRun(ctx, r.factory, &r.Connect, r.Topic, &r.Input)
 }
 
-// connect needs no cluster.
-func (c *checkSink) connect(context.Context) (*connect.Target, error) {
+func (c *checkSink) connect(ctx context.Context) (*connect.Target, error) {
+	if c.needsCluster {
+		return c.Connect.OpenForProduce(ctx, c.factory, c.settings...)
+	}
 	config, err := c.Connect.ProducerConfig(c.factory, c.settings...)
 	if err != nil {
 		return nil, cli.UsageError(err)

@@ -17,6 +17,12 @@ func newRun(w *options, f *cli.Factory) (*run, error) {
 	}
 
 	switch {
+	case w.Copy != nil && w.DryRun:
+		r.checkTopic()
+	case w.Copy != nil && w.Resume != "":
+		r.storeTopic()
+	case w.Copy != nil:
+		r.sendTopic()
 	case w.DryRun:
 		r.checkStream()
 	case w.inFolder:
@@ -75,4 +81,33 @@ func (r *run) checkStream() {
 	r.source = from
 	r.sink = newCheckSink(r)
 	r.layout = checkedLayout
+}
+
+// sendTopic copies a topic from memory.
+func (r *run) sendTopic() {
+	r.source = newTopicSource(r)
+	r.sink = newProducerSink(r)
+	r.layout = sentLayout.withCopy()
+}
+
+// storeTopic copies a topic through a journal.
+func (r *run) storeTopic() {
+	to := newCopySink(r)
+	from := newTopicSource(r)
+	from.positions = to
+	from.waitsForClusters = true
+	r.source = from
+	r.sink = to
+	r.layout = storedLayout.withCopy()
+}
+
+// checkTopic reads a topic and looks at the target, but changes nothing.
+func (r *run) checkTopic() {
+	from := newTopicSource(r)
+	from.createsTarget = false
+	to := newCheckSink(r)
+	to.needsCluster = true
+	r.source = from
+	r.sink = to
+	r.layout = checkedLayout.withCopy()
 }

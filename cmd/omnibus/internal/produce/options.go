@@ -15,7 +15,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/cluster"
 )
 
-// options holds the arguments and flags of produce or replay. It lasts over all runs of the command: with --resume, another
+// options holds the arguments and flags of produce, replay or copy. It lasts over all runs of the command: with --resume, another
 // run may have to follow at once.
 type options struct {
 	// Topic is the topic of all records. Empty means that each record names its topic.
@@ -59,6 +59,8 @@ type options struct {
 	// Transaction is --transaction: all of the input in one transaction, or a number of records in each. It matters to
 	// consumers that read only committed records.
 	Transaction string
+	// Copy holds what only the command copy has, and is nil for the others.
+	Copy *copyOptions
 	// inputFlags has the given flags that affect how files become records.
 	inputFlags map[string]string
 

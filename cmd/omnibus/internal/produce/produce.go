@@ -70,9 +70,7 @@ func (w *options) addTo(flags *pflag.FlagSet) {
 	flags.Uint64Var(&w.Repeat, "repeat", 1, "send the files this many `times`")
 	flags.BoolVar(&w.DryRun, "dry-run", false, "read and encode all of the input and list its bad lines, but send, register and store nothing")
 	flags.StringVar(&w.Resume, "resume", "", "continue where the last run ended, exactly once and even after kill -9; `FILE` stores the position (default: next to the first input)")
-	resume := flags.Lookup("resume")
-	w.resumeAt = flagPosition{Value: resume.Value, flags: flags}
-	resume.NoOptDefVal, resume.Value = defaultBookmarkPath, &w.resumeAt
+	w.makeResumeOptional(flags, defaultBookmarkPath)
 	flags.BoolVar(&w.Follow, "follow", false, "with --resume: keep reading the file as it grows, across rotations, until a signal arrives")
 	flags.BoolVar(&w.ExitAtEnd, "exit-at-end", false, "with --follow: send the complete lines that exist now, including those in rotated files, and exit")
 	flags.Var((*olddirFlag)(&w.Olddir), "olddir", "with --follow or a pattern: the `folder` that rotated files are moved to, unless it is the file's own folder or a subfolder of it")
@@ -87,6 +85,14 @@ func (w *options) addTo(flags *pflag.FlagSet) {
 	w.Folder.addTo(flags)
 	w.Observe.AddTo(flags)
 	w.Log.AddTo(flags)
+}
+
+// makeResumeOptional lets --resume stand without a value, which then means usual.
+func (w *options) makeResumeOptional(flags *pflag.FlagSet, usual string) {
+	resume := flags.Lookup("resume")
+	w.resumeAt = flagPosition{Value: resume.Value, flags: flags}
+	resume.NoOptDefVal = usual
+	resume.Value = &w.resumeAt
 }
 
 const longHelp = `Write files, or standard input, to a topic: one record per line.

@@ -106,7 +106,7 @@ func (s *producerSink) openProducer(ctx context.Context, checkpointer *checkpoin
 // limitMemory makes the garbage collector work harder before the process grows far beyond its buffer.
 func (s *producerSink) limitMemory() {
 	if s.tunesMemory() {
-		s.factory.LimitMemory(admin.IntSetting(s.config, "buffer.memory") + memoryOverhead)
+		s.factory.LimitMemory(admin.IntSetting(s.config, "buffer.memory") + memoryOverhead + s.sourceMemory)
 	}
 }
 

@@ -112,16 +112,21 @@ var hashSchemes = map[string]partitioner.Scheme{
 	"consistent": partitioner.SchemeConsistent, "consistent_random": partitioner.SchemeConsistentRandom,
 }
 
+// partitionerName returns the name under which hashSchemes may have a configuration's partitioner.
+func partitionerName(config *omnibus.Config) string {
+	if named, ok := config.Partitioner.(fmt.Stringer); ok {
+		return named.String()
+	}
+	return ""
+}
+
 // inFlightBatches is twice the number of batches that a partition can have in flight.
 const inFlightBatches = 10
 
 // openResume opens the bookmark, and reads from the dead-letter file which records earlier runs wrote there. Its errors
 // are usage errors.
 func (b *bookmarkSink) openResume(ctx context.Context, config *omnibus.Config) error {
-	name := ""
-	if named, ok := config.Partitioner.(fmt.Stringer); ok {
-		name = named.String()
-	}
+	name := partitionerName(config)
 	hash, ok := hashSchemes[name]
 	switch {
 	case !ok:

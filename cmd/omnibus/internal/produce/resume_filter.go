@@ -23,7 +23,7 @@ func (b *bookmarkSink) assignPartitionIfUnsent(ctx context.Context, record *omni
 	r.Assigned(partition, record.Tag)
 	if !r.cursor.SendsAllRemaining(partition, record.Tag) || r.ruleGuessed {
 		if b.skipIfFinished(ctx, partition, record) {
-			b.tally.alreadySent++
+			b.tally.otherRuns++
 			return false
 		}
 	}

@@ -37,6 +37,9 @@ type run struct {
 	config   omnibus.Config    // of the producer; source and sink may change it until the sink is open
 	cluster  string            // the cluster's name for messages
 
+	sourceMemory  int64        // what the source needs beyond memoryOverhead
+	sourceTrouble func() error // why the source cannot be read at the moment; may be nil
+
 	errors  *errorPrinter
 	dlq     *dlqFile     // nil without --dlq
 	acks    *ackPrinter  // nil without -o
@@ -51,10 +54,10 @@ type run struct {
 // tally is what the reading has met. Only the goroutine that reads accesses it.
 type tally struct {
 	runStatus
-	alreadySent uint64 // records that an earlier run finished
-	skipped     uint64
-	bytes       uint64 // of the keys and values of accepted records
-	lastTag     uint64 // of the last accepted record
+	otherRuns uint64 // records that an earlier run has finished, or that are left to the next one
+	skipped   uint64
+	bytes     uint64 // of the keys and values of accepted records
+	lastTag   uint64 // of the last accepted record
 }
 
 // parseFlags checks the flags that every run has, and converts them to settings and to fields of the run.
@@ -162,7 +165,7 @@ func (r *run) summarize(ctx context.Context, took time.Duration) (*Summary, erro
 }
 
 // recordsRead returns the number of records that this run has read.
-func (r *run) recordsRead() uint64 { return r.source.Count() - r.tally.alreadySent }
+func (r *run) recordsRead() uint64 { return r.source.Count() - r.tally.otherRuns }
 
 // recordsAccepted returns the number of records that the sink has accepted.
 func (r *run) recordsAccepted() uint64 { return r.recordsRead() - r.tally.skipped }

@@ -26,7 +26,11 @@ func (w *options) startObserving(f *cli.Factory) (stop func(), err error) {
 func (r *run) watch(producer *omnibus.Producer, rejected func() int64, refusal func() error) {
 	r.observer.SetProducer(producer)
 	r.service.Watch(func() service.State {
-		return service.State{Producer: producer, Rejected: rejected(), JournalErr: refusal()}
+		state := service.State{Producer: producer, Rejected: rejected(), JournalErr: refusal()}
+		if r.sourceTrouble != nil {
+			state.SourceErr = r.sourceTrouble()
+		}
+		return state
 	})
 }
 

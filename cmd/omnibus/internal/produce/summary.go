@@ -54,6 +54,8 @@ type Summary struct {
 	Missing []follow.Loss `json:"missing,omitempty"`
 	// LostByKafka is set if a run with --resume found acknowledged records to be missing.
 	LostByKafka bool `json:"lost_by_kafka,omitempty"`
+	// CopySummary is nil unless the source is a topic.
+	*CopySummary
 
 	sentOnly  bool  // acks=0: the Acked records were only sent
 	connsLost int64 // connections lost

@@ -20,6 +20,11 @@ var (
 	checkedLayout = layout{(*Summary).checkedText, (*Summary).encodeChecked}
 )
 
+// withCopy adds to the text what only a copy has.
+func (l layout) withCopy() layout {
+	return layout{func(s *Summary) string { return l.text(s) + s.CopySummary.text() }, l.json}
+}
+
 func (s *Summary) encodeSent(to *json.Encoder) error { return to.Encode(s) }
 
 // storedJSON is the summary of records that went through a journal. Rejected and Waiting include the records of earlier runs.
@@ -34,12 +39,13 @@ type storedJSON struct {
 	LostByKafka bool `json:"lost_by_kafka,omitempty"`
 	// Created lists the topics that did not exist before the run.
 	Created []string `json:"created_topics,omitempty"`
+	*CopySummary
 }
 
 func (s *Summary) storedJSON() storedJSON {
 	return storedJSON{
 		Read: s.Read, Skipped: s.Skipped, Stored: s.journal.stored, Earlier: s.journal.earlier, Rejected: s.journal.rejected,
-		Waiting: s.journal.waiting, LostByKafka: s.LostByKafka, Created: s.Created,
+		Waiting: s.journal.waiting, LostByKafka: s.LostByKafka, Created: s.Created, CopySummary: s.CopySummary,
 	}
 }
 
@@ -68,8 +74,9 @@ type checkedJSON struct {
 	Valid    uint64          `json:"valid"`
 	Complete bool            `json:"complete"`
 	Notes    []input.Warning `json:"notes,omitempty"`
+	*CopySummary
 }
 
 func (s *Summary) encodeChecked(to *json.Encoder) error {
-	return to.Encode(checkedJSON{Read: s.Read, Skipped: s.Skipped, Valid: s.Accepted, Complete: s.Complete, Notes: s.Notes})
+	return to.Encode(checkedJSON{Read: s.Read, Skipped: s.Skipped, Valid: s.Accepted, Complete: s.Complete, Notes: s.Notes, CopySummary: s.CopySummary})
 }

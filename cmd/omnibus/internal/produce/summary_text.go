@@ -215,3 +215,18 @@ func (s *Summary) checkedText() string {
 	}
 	return text
 }
+
+// text returns what a copy adds to the summary of its sink.
+func (c *CopySummary) text() string {
+	var b strings.Builder
+	if len(c.Registered) > 0 {
+		fmt.Fprintf(&b, "; schemas that were new to the target's registry: %s", cli.FormatCount(uint64(len(c.Registered))))
+	}
+	if c.Lost > 0 {
+		fmt.Fprintf(&b, "; lost: up to %s that the source deleted before they were read", cli.FormatCountWithNoun(uint64(c.Lost), "record"))
+	}
+	if c.stoppedAtBadInput {
+		b.WriteString("; stopped at bad input, the rest was not read: --on-bad-input skip or dlq continues past it")
+	}
+	return b.String()
+}

@@ -58,6 +58,7 @@ try and for development.`,
 	cmd.AddCommand(
 		produce.NewCmdProduce(f),
 		produce.NewCmdReplay(f),
+		produce.NewCmdCopy(f),
 		consume.NewCmdConsume(f),
 		serve.NewCmdServe(f),
 		admin.NewCmdTopic(f),

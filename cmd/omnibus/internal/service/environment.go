@@ -27,7 +27,7 @@ func ReadEnvironment(cmd *cobra.Command, getenv func(string) string) error {
 	cmd.Flags().VisitAll(func(flag *pflag.Flag) {
 		name := connect.EnvVar(strings.ReplaceAll(flag.Name, "-", "."))
 		text := getenv(name)
-		if text == "" || flag.Changed || service.Flags().Lookup(flag.Name) == nil || strings.HasPrefix(flag.Name, "help") || connect.ReadsVariable(name) {
+		if text == "" || flag.Changed || service.Flags().Lookup(flag.Name) == nil || strings.HasPrefix(flag.Name, "help") || isConnectionVariable(name) {
 			return
 		}
 		cli.MarkSetByVariable(flag, name)
@@ -38,6 +38,11 @@ func ReadEnvironment(cmd *cobra.Command, getenv func(string) string) error {
 		}
 	})
 	return mistakes.Err()
+}
+
+// isConnectionVariable reports whether package connect reads a variable itself, for the cluster or for the source of a copy.
+func isConnectionVariable(name string) bool {
+	return connect.ReadsVariable(strings.Replace(name, "OMNIBUS_FROM_", "OMNIBUS_", 1))
 }
 
 // isService reports whether a command line is that of a service. Only the command line makes produce one.

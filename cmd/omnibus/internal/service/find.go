@@ -10,7 +10,7 @@ import (
 // find returns the troubles that exist now, and whether there is a producer to ask.
 func (w *watcher) find(ctx context.Context, state State) (found findings, known bool) {
 	found = make(findings)
-	for kind, err := range map[string]error{kindJournal: state.JournalErr, kindDatabase: state.DatabaseErr} {
+	for kind, err := range map[string]error{kindJournal: state.JournalErr, kindDatabase: state.DatabaseErr, kindSource: state.SourceErr} {
 		if err != nil {
 			found[troubleKey{kind: kind}] = err.Error()
 		}

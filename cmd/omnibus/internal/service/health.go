@@ -30,7 +30,7 @@ type Health struct {
 	Losses []Loss `json:"losses"`
 }
 
-// Loss is a range of records that Kafka has lost, or a part of a file that was gone before it was sent.
+// Loss is a range of records that Kafka has lost or that the source of a copy has deleted, or a part of a file that was gone before it was sent.
 type Loss struct {
 	// At is when the loss was found.
 	At time.Time `json:"at"`

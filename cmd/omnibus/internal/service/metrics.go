@@ -8,7 +8,7 @@ import (
 
 var (
 	troubleMetric = prometheus.NewDesc("omnibus_service_trouble_seconds",
-		"Age of each trouble that makes records wait. Its kind is cluster, topic, doubt, sending, journal or database.", []string{"kind", "topic"}, nil)
+		"Age of each trouble that makes records wait. Its kind is cluster, topic, doubt, sending, journal, database or source.", []string{"kind", "topic"}, nil)
 	rejectedMetric = prometheus.NewDesc("omnibus_service_rejected_records",
 		"Records that Kafka rejected after the service had accepted them.", nil, nil)
 	lossesMetric = prometheus.NewDesc("omnibus_service_losses_total",

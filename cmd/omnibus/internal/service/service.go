@@ -1,5 +1,5 @@
-// Package service has what the commands share that run for months: agent, relay, serve and produce --follow. They read their flags
-// from the environment too, log with times and levels, and report their state in one way at /health and in metrics.
+// Package service has what the commands share that run for months: agent, relay, serve, and produce or copy with --follow. They read their
+// flags from the environment too, log with times and levels, and report their state in one way at /health and in metrics.
 //
 // A command calls Start, and then Service.Watch with a function that returns its State. The service looks at that state once a second.
 // A Trouble is a state that makes records wait. It is logged once when it begins and once when it ends, so the lines that the library
@@ -32,6 +32,8 @@ type State struct {
 	Rejected int64
 	// JournalErr is why the journal accepts no records. DatabaseErr is why the database cannot be queried.
 	JournalErr, DatabaseErr error
+	// SourceErr is why the source of a copy cannot be read.
+	SourceErr error
 	// Refusals has the topics whose new records are rejected, each with the cause. It is ignored while there is a JournalErr.
 	Refusals map[string]error
 }

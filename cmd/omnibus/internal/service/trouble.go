@@ -25,6 +25,7 @@ const (
 	kindSending  = "sending"  // records wait, and no topic is the cause
 	kindJournal  = "journal"  // State.JournalErr, or State.Refusals
 	kindDatabase = "database" // State.DatabaseErr
+	kindSource   = "source"   // State.SourceErr
 )
 
 // messages has the log's lines for each kind. Package sqloutbox logs the database's troubles itself.
@@ -34,11 +35,12 @@ var messages = map[string]struct{ began, ended string }{
 	kindDoubt:   {"a topic is in doubt, and its records wait for an operator", "a topic is no longer in doubt"},
 	kindSending: {"stored records are not being sent", "stored records are being sent again"},
 	kindJournal: {"new records are rejected", "new records are accepted again"},
+	kindSource:  {"the source cannot be read", "the source can be read again"},
 }
 
 // Trouble is a state that makes records wait.
 type Trouble struct {
-	// Kind is cluster, topic, doubt, sending, journal or database.
+	// Kind is cluster, topic, doubt, sending, journal, database or source.
 	Kind string `json:"kind"`
 	// Topic is set for the kinds topic and doubt, and for journal if only that topic's records are rejected.
 	Topic string `json:"topic,omitempty"`
@@ -117,7 +119,7 @@ func (w *watcher) logEnd(t *openTrouble, known bool) {
 		return
 	}
 	event := "ended"
-	if !known {
+	if !known && t.Kind != kindSource {
 		event, m.ended = "unknown", "this process no longer sends, so it cannot see a trouble end"
 	}
 	lasted := (t.seen.Sub(t.Since) + watchInterval).Round(time.Second)

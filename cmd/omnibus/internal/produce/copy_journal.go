@@ -1,0 +1,163 @@
+package produce
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/admin"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/fetch"
+	"github.com/omnibus-kafka/omnibus/internal/broker"
+)
+
+// copyNoteName is the name of the note that has a fetch.State.
+const copyNoteName = "omnibus copy"
+
+// copyStallWarning is for a copy whose reading has ended.
+const copyStallWarning = "records wait in the journal for the target; after an interrupt, the next run sends them"
+
+// copySink is the sink of copy --resume. It stores records in groups, each with the source's positions as its note. So the journal
+// has a record if and only if its note has passed it. It implements positionStore.
+type copySink struct {
+	*journalSink
+	state    *fetch.State
+	sizes    sizeCheck
+	group    []omnibus.Record
+	groupMax int // records; 0 for no limit
+	note     []byte
+
+	// ahead has the groups that the target may not have yet, the oldest first.
+	ahead                     []storedGroup
+	aheadBytes, aheadBytesMax int64
+
+	outcomes     outcomeCounter // only for the progress
+	stopProgress func()
+}
+
+// storedGroup is a group of records in the journal.
+type storedGroup struct {
+	last  omnibus.Delivery
+	bytes int64
+}
+
+func newCopySink(r *run) *copySink {
+	c := &copySink{journalSink: newJournalSink(r, r.Resume), groupMax: r.limiter.maxBurstRecords()}
+	c.sourceRereads = true
+	c.stallWarning = copyStallWarning
+	c.outcomes.mu.partitions = make(map[broker.TopicPartition]*PartitionSummary)
+	return c
+}
+
+// restore opens the journal, because the source needs the note before it can open.
+func (c *copySink) restore(ctx context.Context) (*fetch.State, error) {
+	c.sizes = newSizeCheck(c.config)
+	c.aheadBytesMax = admin.IntSetting(c.config, "buffer.memory") / 2
+	c.config.Trace = &omnibus.Trace{BatchDone: c.outcomes.addBatch}
+	if err := c.journalSink.open(ctx); err != nil {
+		return nil, err
+	}
+
+	note, found, err := c.producer.Note(ctx, copyNoteName)
+	var state *fetch.State
+	if found {
+		state, err = fetch.ParseState(note)
+	}
+	if err != nil {
+		c.abandon()
+		return nil, cli.Fatal(fmt.Errorf("%s: %w", c.Resume, err))
+	}
+	return state, nil
+}
+
+func (c *copySink) track(state *fetch.State) error {
+	if n := len(state.Positions); n > fetch.StoredPartitionsMax {
+		return fmt.Errorf("the source has %d partitions, and --resume can store the positions of at most %d", n, fetch.StoredPartitionsMax)
+	}
+	c.state = state
+	return nil
+}
+
+// abandon closes the journal at once. Its records stay for the next run.
+func (c *copySink) abandon() {
+	now, cancel := context.WithCancel(context.Background())
+	cancel()
+	c.producer.Shutdown(now)
+}
+
+// open has nothing left to do after restore.
+func (*copySink) open(context.Context) error { return nil }
+
+func (c *copySink) start(ctx, reading context.Context) {
+	c.journalSink.start(ctx, reading)
+	c.stopProgress = c.showProgress(func() (progress, bool) {
+		p := progressOf(c.producer, &c.outcomes)
+		p.done, p.total = c.source.Progress()
+		return p, true
+	})
+}
+
+// send adds a record to the group. The source's position is still at this record.
+func (c *copySink) send(ctx context.Context, record *omnibus.Record) bool {
+	if err := c.sizes.check(record); err != nil {
+		return c.skipInvalid(record, err)
+	}
+
+	isFull := c.groupMax > 0 && len(c.group) >= c.groupMax
+	if (isFull && !c.store(ctx)) || c.throttle(ctx, record) != nil {
+		c.tally.otherRuns++
+		return false
+	}
+	c.group = append(c.group, *record)
+	return true
+}
+
+func (c *copySink) store(ctx context.Context) bool {
+	group := c.group
+	c.group = c.group[:0]
+	if len(group) == 0 { // a note needs a record, so the position is stored with the next one
+		return true
+	}
+	defer clear(group) // they point into responses
+
+	c.note = c.state.Append(c.note[:0])
+	if err := c.storeGroup(ctx, group, omnibus.JournalNote{Name: copyNoteName, Value: c.note}, c.errors.origin); err != nil {
+		c.tally.otherRuns += uint64(len(group))
+		if ctx.Err() == nil {
+			c.failAt(group[0].Tag, err.Error())
+			c.hurry() // the same error may keep the journal from being sent
+		}
+		return false
+	}
+	return c.limitReadAhead(ctx, group)
+}
+
+// limitReadAhead waits while the reading is far ahead of the target, after a group was stored. The source keeps the records as well as
+// a backlog would, and records that are sent soon are still in the journal's memory. It reports whether to continue.
+func (c *copySink) limitReadAhead(ctx context.Context, group []omnibus.Record) bool {
+	const recordOverhead = 32 // bytes in the journal and in its tables
+	added := storedGroup{last: *c.last.Load()}
+	for i := range group {
+		added.bytes += int64(recordOverhead + len(group[i].Key) + len(group[i].Value))
+		for _, header := range group[i].Headers {
+			added.bytes += int64(len(header.Key) + len(header.Value))
+		}
+	}
+	c.ahead = append(c.ahead, added)
+	c.aheadBytes += added.bytes
+
+	for len(c.ahead) > 0 && (c.aheadBytes > c.aheadBytesMax || c.ahead[0].last.Done()) {
+		c.ahead[0].last.Wait(ctx) // onFailure reports an error
+		if ctx.Err() != nil {
+			return false
+		}
+		c.aheadBytes -= c.ahead[0].bytes
+		c.ahead = c.ahead[1:]
+	}
+	return true
+}
+
+func (c *copySink) drain(ctx context.Context) {
+	c.journalSink.drain(ctx)
+	c.stopProgress()
+}
