@@ -12,7 +12,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/broker"
 )
 
-// Create creates the topic with the brokers' default replication, and waits until it has metadata. It also succeeds if the topic was
+// Create creates the topic with the brokers' default replication, and waits until it can take records. It also succeeds if the topic was
 // created meanwhile, perhaps by an attempt whose response was lost.
 func (t *Topic) Create(ctx context.Context, partitions int, settings map[string]string) (m Metadata, err error) {
 	_, err = t.requestCreation(ctx, t.admin.CreateTopics, partitions, settings)
@@ -26,6 +26,11 @@ func (t *Topic) Create(ctx context.Context, partitions int, settings map[string]
 		}
 		return err
 	})
+	if err != nil {
+		return Metadata{}, err
+	}
+
+	_, err = t.Ends(ctx, m.Partitions()) // only a leader that has opened its log responds
 	return m, err
 }
 
