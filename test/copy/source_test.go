@@ -1,0 +1,107 @@
+//go:build unix
+
+package copy
+
+import (
+	"encoding/binary"
+	"fmt"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
+	"github.com/omnibus-kafka/omnibus/kafkatest"
+)
+
+const (
+	sourcePartitions = 12
+	keys             = 10_000
+)
+
+// sourceTopic writes keyed records. The first header of each has a number of its own.
+type sourceTopic struct {
+	t       *testing.T
+	cluster cluster
+	name    string
+	random  *rand.Rand
+	written uint64 // including aborted records, and those that compaction has removed
+}
+
+// newSourceTopic creates a topic that begins with gaps from compaction. It is compacted no further: that would change what the
+// copy must have, and in the target it would hide duplicates.
+func newSourceTopic(t *testing.T, c cluster, name string, random *rand.Rand) *sourceTopic {
+	c.CreateTopic(name, sourcePartitions, map[string]string{"cleanup.policy": "compact", "segment.ms": "100", "min.cleanable.dirty.ratio": "0"})
+	s := &sourceTopic{t: t, cluster: c, name: name, random: random}
+
+	s.add(3 * keys)
+	testutil.Eventually(t, "compaction has removed a third of the records", func() bool {
+		s.add(100) // only closed segments are compacted
+		left := 0
+		kafkatest.EachRecord(t, c.Brokers(), name, func(*kgo.Record) { left++ })
+		return left < int(s.written)*2/3
+	})
+
+	changes := []kadm.AlterConfig{{Name: "cleanup.policy", Value: new("delete")}, {Op: kadm.DeleteConfig, Name: "segment.ms"}}
+	responses, err := c.admin.AlterTopicConfigs(t.Context(), changes, name)
+	must(t, err)
+	must(t, responses[0].Err)
+	return s
+}
+
+// add commits records in two transactions. An aborted one follows each, so partitions end with offsets that no consumer gets.
+func (s *sourceTopic) add(records int) {
+	client, err := kgo.NewClient(kgo.SeedBrokers(s.cluster.Brokers()...), kgo.DefaultProduceTopic(s.name), kgo.TransactionalID(s.name),
+		kgo.TransactionTimeout(testutil.Timeout), kgo.RetryTimeout(testutil.Timeout), kgo.RequestRetries(1000))
+	must(s.t, err)
+	defer client.Close()
+
+	for _, committed := range []int{records / 2, records - records/2} {
+		s.transact(client, committed, kgo.TryCommit)
+		s.transact(client, committed/10, kgo.TryAbort)
+	}
+	testutil.Eventually(s.t, "all transactions have ended", s.isStable)
+}
+
+func (s *sourceTopic) transact(client *kgo.Client, n int, end kgo.TransactionEndTry) {
+	records := make([]*kgo.Record, n)
+	for i := range records {
+		records[i] = s.next()
+	}
+
+	must(s.t, client.BeginTransaction())
+	must(s.t, client.ProduceSync(s.t.Context(), records...).FirstErr())
+	must(s.t, client.EndTransaction(s.t.Context(), end))
+}
+
+func (s *sourceTopic) isStable() bool {
+	end, hasEnd := s.cluster.size(s.t.Context(), s.name)
+	stable, hasStable := sumOffsets(s.cluster.admin.ListCommittedOffsets(s.t.Context(), s.name))
+	return hasEnd && hasStable && stable == end
+}
+
+func (s *sourceTopic) next() *kgo.Record {
+	r := &kgo.Record{
+		Key:       fmt.Appendf(nil, "key-%d", s.random.IntN(keys)),
+		Value:     fmt.Appendf(nil, "%0*d", s.random.IntN(200), s.written),
+		Headers:   []kgo.RecordHeader{{Key: "number", Value: binary.BigEndian.AppendUint64(nil, s.written)}},
+		Timestamp: time.Now(),
+	}
+	s.written++
+
+	switch s.random.IntN(50) {
+	case 0:
+		r.Value = nil
+	case 1:
+		r.Value = []byte{}
+	case 2:
+		r.Headers = append(r.Headers, kgo.RecordHeader{Key: "twice"}, kgo.RecordHeader{Key: "twice", Value: []byte{}})
+	case 3:
+		r.Timestamp = r.Timestamp.Add(-time.Hour)
+	}
+	return r
+}
+
+func numberOf(r *kgo.Record) uint64 { return binary.BigEndian.Uint64(r.Headers[0].Value) }
