@@ -10,5 +10,6 @@
 //	options_test.go   all types of schemas with all ways to find them
 //	others_test.go    Confluent's Python client reads the records, with the schema id in front and in a header
 //	java_test.go      Apicurio's Java deserializers read them too
+//	copy_test.go      both read what `omnibus copy` has moved to a registry that numbers differently
 //	values_test.go    the values, drawn from a seed
 package registry

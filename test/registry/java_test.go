@@ -71,15 +71,19 @@ func TestApicuriosJavaReadsEveryRecord(t *testing.T) {
 	classes := javaClasses(t)
 	s := apicurio(t)
 	c := s.client(t, registry.Config{})
-	n := recordsEach(t)
-	all := samples(t, c, "java", n)
-	// Apicurio's Java deserializer reads only messages that come first in their file, into a class that it knows.
+	readByJava(t, classes, s, c, samplesForJava(t, c, "java"))
+}
+
+// samplesForJava has a Struct in place of each order in Protobuf. Apicurio's Java deserializer reads only messages that come first
+// in their file, into a class that it knows.
+func samplesForJava(t *testing.T, c *registry.Client, topic string) []sample {
+	all := samples(t, c, topic, recordsEach(t))
 	write, m := registry.Protobuf[*structpb.Struct](c, registry.RegisterOwn()), newMaker(5)
 	var read []sample
 	for _, s := range all {
 		if s.kind == "proto" {
 			message := m.object(4)
-			framed, err := write(nil, serde.Meta{Context: t.Context(), Topic: "java-struct"}, message)
+			framed, err := write(nil, serde.Meta{Context: t.Context(), Topic: topic + "-struct"}, message)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -87,6 +91,10 @@ func TestApicuriosJavaReadsEveryRecord(t *testing.T) {
 		}
 		read = append(read, s)
 	}
+	return read
+}
+
+func readByJava(t *testing.T, classes string, s *server, c *registry.Client, read []sample) {
 	back := registry.AvroDeserializer[order](c)
 	cmd := exec.CommandContext(t.Context(), "java", "-XX:TieredStopAtLevel=1", "-cp", classes, filepath.Join("testdata", "Read.java"),
 		strings.TrimSuffix(s.url(), confluentPath)+"/apis/registry/v2")
