@@ -51,29 +51,51 @@ func newSourceTopic(t *testing.T, c cluster, name string, random *rand.Rand) *so
 	return s
 }
 
-// add commits records in two transactions. An aborted one follows each, so partitions end with offsets that no consumer gets.
+// add commits records. Two producers write at the same time, and take turns to abort. So the batches of aborted transactions
+// lie between the others, and partitions end with offsets that no consumer gets.
 func (s *sourceTopic) add(records int) {
-	client, err := kgo.NewClient(kgo.SeedBrokers(s.cluster.Brokers()...), kgo.DefaultProduceTopic(s.name), kgo.TransactionalID(s.name),
-		kgo.TransactionTimeout(testutil.Timeout), kgo.RetryTimeout(testutil.Timeout), kgo.RequestRetries(1000))
-	must(s.t, err)
-	defer client.Close()
+	a, b := s.newProducer("a"), s.newProducer("b")
+	defer a.Close()
+	defer b.Close()
 
-	for _, committed := range []int{records / 2, records - records/2} {
-		s.transact(client, committed, kgo.TryCommit)
-		s.transact(client, committed/10, kgo.TryAbort)
-	}
+	s.transact(a, b, records/2)
+	s.transact(b, a, records-records/2)
 	testutil.Eventually(s.t, "all transactions have ended", s.isStable)
 }
 
-func (s *sourceTopic) transact(client *kgo.Client, n int, end kgo.TransactionEndTry) {
+func (s *sourceTopic) newProducer(name string) *kgo.Client {
+	codecs := []kgo.CompressionCodec{kgo.NoCompression(), kgo.SnappyCompression(), kgo.Lz4Compression(), kgo.ZstdCompression()}
+	client, err := kgo.NewClient(
+		kgo.SeedBrokers(s.cluster.Brokers()...),
+		kgo.DefaultProduceTopic(s.name),
+		kgo.TransactionalID(s.name+"-"+name),
+		kgo.ProducerBatchCompression(codecs[s.random.IntN(len(codecs))]),
+		kgo.TransactionTimeout(testutil.Timeout),
+		kgo.RetryTimeout(testutil.Timeout),
+		kgo.RequestRetries(1000))
+	must(s.t, err)
+	return client
+}
+
+func (s *sourceTopic) transact(committing, aborting *kgo.Client, records int) {
+	must(s.t, committing.BeginTransaction())
+	must(s.t, aborting.BeginTransaction())
+
+	for _, n := range []int{records / 2, records - records/2} {
+		s.send(committing, n)
+		s.send(aborting, n/10)
+	}
+
+	must(s.t, committing.EndTransaction(s.t.Context(), kgo.TryCommit))
+	must(s.t, aborting.EndTransaction(s.t.Context(), kgo.TryAbort))
+}
+
+func (s *sourceTopic) send(client *kgo.Client, n int) {
 	records := make([]*kgo.Record, n)
 	for i := range records {
 		records[i] = s.next()
 	}
-
-	must(s.t, client.BeginTransaction())
 	must(s.t, client.ProduceSync(s.t.Context(), records...).FirstErr())
-	must(s.t, client.EndTransaction(s.t.Context(), end))
 }
 
 func (s *sourceTopic) isStable() bool {
