@@ -38,6 +38,7 @@ type Log struct {
 	retry          chan struct{} // wakes the writer after a failure
 	memoryPressure chan struct{} // see MemoryPressure
 	countsWanted   chan struct{} // see CountsWanted
+	loneNotes      chan loneNote // see SaveNote
 	files          sync.Mutex    // held while files are made, replaced and removed
 
 	closeOnce sync.Once

@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -63,6 +64,30 @@ const (
 	// obsoleteNoteBytesMin is the size of obsolete notes below which the file is not rewritten.
 	obsoleteNoteBytesMin = 16 << 10
 )
+
+// loneNote is a note that the writer appends to the file notes directly.
+type loneNote struct {
+	note  Note
+	saved chan error
+}
+
+// SaveNote stores a note without records, after all groups that were appended so far, and waits until it is on the disk. No group
+// with a note of that name may be appended meanwhile. It takes several syncs, so it is for the rare note that has no record to go with.
+func (l *Log) SaveNote(ctx context.Context, note Note) error {
+	if err := l.WaitWritten(ctx); err != nil {
+		return err
+	}
+
+	lone := loneNote{note: note, saved: make(chan error, 1)}
+	select {
+	case l.loneNotes <- lone:
+		return <-lone.saved
+	case <-l.writerDone:
+		return ErrClosed
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
 
 // noteFile is the notes file. The writer owns it.
 type noteFile struct {

@@ -234,3 +234,35 @@ func TestNoteTable_FreesTheMemoryOfReplacedNotes(t *testing.T) {
 		t.Errorf("got %v in %d bytes", got, len(table.texts))
 	}
 }
+
+// Each life ends with a power failure. The first ones have no record, so the note is all that the folder has.
+func TestSaveNote_KeepsItsPlaceAmongTheGroups(t *testing.T) {
+	files := disk.New(rand.New(rand.NewPCG(1, 2)))
+	want := ""
+	for life, steps := range []string{"n", "n", "gn", "ng", "n", "gng", ""} {
+		l, err := Open("journal", Options{Files: files, Generations: true})
+		if err != nil {
+			t.Fatal(life, err)
+		}
+		if got, _, err := l.Note(t.Context(), "a"); got != want || err != nil {
+			t.Fatalf("life %d: got %q, %v, want %q", life, got, err, want)
+		}
+
+		for i, step := range steps {
+			want = fmt.Sprint(life, i)
+			if step == 'g' {
+				_, err = l.AppendGroup(t.Context(), groupWith("a", want))
+			} else {
+				err = l.SaveNote(t.Context(), Note{Name: "a", Value: want})
+			}
+			if err != nil {
+				t.Fatal(life, err)
+			}
+		}
+		if err := l.WaitWritten(t.Context()); err != nil {
+			t.Fatal(life, err)
+		}
+		files.PowerFailure()
+		l.Close()
+	}
+}

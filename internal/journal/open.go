@@ -94,7 +94,7 @@ func open(dir string, o Options) (*writer, error) {
 	d := folder{o.Files, dir}
 	l := &Log{
 		folder: d, options: o, unlock: unlock, notes: noteFile{folder: d, table: newNoteTable()}, compactor: compactor{running: make(slowLock, 1)},
-		wake: make(chan struct{}, 1), retry: make(chan struct{}, 1), memoryPressure: make(chan struct{}, 1), writerDone: make(chan struct{}),
+		wake: make(chan struct{}, 1), loneNotes: make(chan loneNote), retry: make(chan struct{}, 1), memoryPressure: make(chan struct{}, 1), writerDone: make(chan struct{}),
 		countsWanted: make(chan struct{}, 1),
 	}
 	l.spare = spareFile{folder: d, options: &l.options, files: &l.files, writing: make(slowLock, 1)}

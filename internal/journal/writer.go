@@ -43,10 +43,23 @@ func (w *writer) run() {
 			case <-w.log.retry:
 			}
 		} else {
-			<-w.log.wake
+			w.awaitRecords()
 		}
 		if !w.commitGroup() {
 			return
+		}
+	}
+}
+
+// awaitRecords waits until the writer is woken. Meanwhile it saves the notes that come without records.
+func (w *writer) awaitRecords() {
+	for {
+		select {
+		case <-w.log.wake:
+			return
+		case lone := <-w.log.loneNotes:
+			w.log.notes.put(&lone.note)
+			lone.saved <- withDiskErrorHint(w.log.notes.save(w.segment.last))
 		}
 	}
 }
