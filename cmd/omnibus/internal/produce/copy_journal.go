@@ -1,18 +1,24 @@
 package produce
 
 import (
+	"bytes"
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/admin"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/fetch"
 	"github.com/omnibus-kafka/omnibus/internal/broker"
+	stored "github.com/omnibus-kafka/omnibus/internal/journal"
 )
 
 // copyNoteName is the name of the note that has a fetch.State.
 const copyNoteName = "omnibus copy"
+
+// loneNoteInterval limits how often positions are saved while they pass no record, as in a long run of aborted transactions.
+const loneNoteInterval = time.Second
 
 // copyStallWarning is for a copy whose reading has ended.
 const copyStallWarning = "records wait in the journal for the target; after an interrupt, the next run sends them"
@@ -25,7 +31,11 @@ type copySink struct {
 	sizes    sizeCheck
 	group    []omnibus.Record
 	groupMax int // records; 0 for no limit
-	note     []byte
+
+	note, storedNote []byte
+	storedAt         time.Time
+	// isAhead is set once the state has passed records that the journal lacks. It must not be stored then.
+	isAhead bool
 
 	// ahead has the groups that the target may not have yet, the oldest first.
 	ahead                     []storedGroup
@@ -59,6 +69,7 @@ func (c *copySink) restore(ctx context.Context) (*fetch.State, error) {
 	}
 
 	note, found, err := c.producer.Note(ctx, copyNoteName)
+	c.storedNote = note
 	var state *fetch.State
 	if found {
 		state, err = fetch.ParseState(note)
@@ -113,23 +124,64 @@ func (c *copySink) send(ctx context.Context, record *omnibus.Record) bool {
 }
 
 func (c *copySink) store(ctx context.Context) bool {
+	if len(c.group) == 0 {
+		return time.Since(c.storedAt) < loneNoteInterval || c.saveOrFail(ctx)
+	}
 	group := c.group
 	c.group = c.group[:0]
-	if len(group) == 0 { // a note needs a record, so the position is stored with the next one
-		return true
-	}
 	defer clear(group) // they point into responses
 
 	c.note = c.state.Append(c.note[:0])
 	if err := c.storeGroup(ctx, group, omnibus.JournalNote{Name: copyNoteName, Value: c.note}, c.errors.origin); err != nil {
+		c.isAhead = true
 		c.tally.otherRuns += uint64(len(group))
-		if ctx.Err() == nil {
-			c.failAt(group[0].Tag, err.Error())
-			c.hurry() // the same error may keep the journal from being sent
-		}
+		c.failToStore(ctx, err)
 		return false
 	}
+	c.markNoteStored()
 	return c.limitReadAhead(ctx, group)
+}
+
+func (c *copySink) save(ctx context.Context) error {
+	c.note = c.state.Append(c.note[:0])
+	if c.isAhead || len(c.group) > 0 || bytes.Equal(c.note, c.storedNote) {
+		return nil
+	}
+	if err := c.dlq.Sync(); err != nil { // the note may pass dead letters
+		return err
+	}
+
+	note := stored.Note{Name: copyNoteName, Value: string(c.note), Written: time.Now().UnixMilli()}
+	if err := c.queue.source.Log().SaveNote(ctx, note); err != nil {
+		return fmt.Errorf("%s: %w", c.Resume, err)
+	}
+	c.markNoteStored()
+	return nil
+}
+
+// saveOrFail calls save, and reports whether to continue.
+func (c *copySink) saveOrFail(ctx context.Context) bool {
+	err := c.save(ctx)
+	if err != nil {
+		c.isAhead = true
+		c.failToStore(ctx, err)
+	}
+	return err == nil
+}
+
+func (c *copySink) markNoteStored() {
+	c.storedNote = append(c.storedNote[:0], c.note...)
+	c.storedAt = time.Now()
+}
+
+// failToStore makes the run a failure, unless it was interrupted.
+func (c *copySink) failToStore(ctx context.Context, err error) {
+	if ctx.Err() != nil {
+		return
+	}
+	c.tally.fatal = true
+	c.errors.printLine("gave up: " + unwrapRecordError(err).Error())
+	c.hurry() // the same error may keep the journal from being sent
 }
 
 // limitReadAhead waits while the reading is far ahead of the target, after a group was stored. The source keeps the records as well as
@@ -158,6 +210,7 @@ func (c *copySink) limitReadAhead(ctx context.Context, group []omnibus.Record) b
 }
 
 func (c *copySink) drain(ctx context.Context) {
+	c.saveOrFail(c.grace)
 	c.journalSink.drain(ctx)
 	c.stopProgress()
 }

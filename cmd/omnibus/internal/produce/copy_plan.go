@@ -166,7 +166,15 @@ func (t *topicSource) plan(ctx context.Context, last *fetch.State, settings map[
 
 	t.state.Target = t.target.Identity
 	t.extendSpansIfFollowed()
-	return t.checkTargetPartitions(ctx, t.source.Partitions())
+	if err := t.checkTargetPartitions(ctx, t.source.Partitions()); err != nil {
+		return err
+	}
+
+	// A later run would find other offsets for the beginning, and miss the records in between.
+	if err := t.positions.save(ctx); err != nil {
+		return cli.Fatal(err)
+	}
+	return nil
 }
 
 // newState returns the state of a copy that begins.

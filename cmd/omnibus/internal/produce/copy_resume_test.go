@@ -4,7 +4,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
@@ -71,6 +73,19 @@ func TestCopyResume_ReportsWhatRetentionHasDeleted(t *testing.T) {
 	}
 	p.copy(cli.ExitOK, resume)
 	p.wantValues("a", "b")
+}
+
+func TestCopyResume_KeepsAPositionThatHasPassedNoRecord(t *testing.T) {
+	p := newCopyPair(t, 1, nil)
+	fromNow := []string{p.resume(), "--since", "0s"}
+	p.copy(cli.ExitOK, fromNow, "0 of 0")
+	p.write(&kgo.Record{Value: []byte("a"), Timestamp: time.Now().Add(-time.Minute)})
+	p.copy(cli.ExitOK, fromNow, "1 of 1")
+
+	p.writeValues(0, "lost")
+	p.deleteBefore(2)
+	p.copy(cli.ExitBadInput, fromNow, "offsets 1 to 1 were deleted")
+	p.copy(cli.ExitOK, fromNow, "0 of 0")
 }
 
 func TestCopyResume_ARecreatedSourceIsInDoubt(t *testing.T) {

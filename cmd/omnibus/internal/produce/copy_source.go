@@ -65,6 +65,8 @@ type positionStore interface {
 	// store saves the state with the records that were sent since its last call. Until then the sink may refer to their memory.
 	// It reports whether to continue.
 	store(ctx context.Context) bool
+	// save saves a state that has changed without any record.
+	save(ctx context.Context) error
 	// abandon undoes restore for a run that does not begin.
 	abandon()
 }
@@ -75,6 +77,7 @@ type noPositions struct{}
 func (noPositions) restore(context.Context) (*fetch.State, error) { return nil, nil }
 func (noPositions) track(*fetch.State) error                      { return nil }
 func (noPositions) store(context.Context) bool                    { return true }
+func (noPositions) save(context.Context) error                    { return nil }
 func (noPositions) abandon()                                      {}
 
 func newTopicSource(r *run) *topicSource {
