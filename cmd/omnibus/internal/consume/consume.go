@@ -68,7 +68,7 @@ func NewCmdConsume(f *cli.Factory) *cobra.Command {
 		Use:   "consume TOPIC",
 		Short: "Print a topic's records, one per line",
 		Long: `Print a topic's records to standard output: each value followed by a newline, with keys if --key-separator is given,
-or with all fields in --format envelope, which omnibus produce --format envelope reads.
+or with all fields in --format envelope, which omnibus produce --format envelope reads. To copy a topic, use omnibus copy.
 
 --format csv is a table for spreadsheets, with the columns partition, offset, timestamp, key, value and headers. omnibus produce
 --format csv turns it back into the same records. The word null means null, and an empty cell is empty. A leading apostrophe is not
@@ -88,8 +88,7 @@ read completely, 130 interrupted.`,
   omnibus consume orders --brokers localhost:9092 --max 10
   omnibus consume orders -b localhost:9092 -p 0 -o 42 -c 1 --format envelope
   omnibus consume orders -b localhost:9092 --from-beginning --exit-at-end --format csv > orders.csv
-  omnibus consume orders -b localhost:9092 --from-beginning --decode --registry http://localhost:8081
-  omnibus consume orders -b k1:9092 -o beginning -e --format envelope | omnibus produce copy -b k2:9092 --format envelope`,
+  omnibus consume orders -b localhost:9092 --from-beginning --decode --registry http://localhost:8081`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := o.complete(cmd.Flags(), args); err != nil {
