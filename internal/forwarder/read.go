@@ -151,7 +151,7 @@ func (r *sourceReader) readNewRecords(ctx context.Context) (moved bool, err erro
 			r.markLagging(&t.all, position)
 			continue
 		}
-		number := t.partitionOf(record, position)
+		number := r.partitionOf(t, record, position)
 		p := r.partition(t, record.Topic, number)
 		if r.lagging[p] {
 			r.countSkipped(position, 1)
@@ -286,7 +286,7 @@ func (r *sourceReader) forwardSkipped(ctx context.Context, record *journal.Recor
 	if ofTopic {
 		t.all.next = position + 1
 	}
-	number := t.partitionOf(record, position)
+	number := r.partitionOf(t, record, position)
 	p := r.partition(t, record.Topic, number)
 	late := r.lagging[p]
 	if late && (p.waits || position < p.next) || !late && !ofTopic {

@@ -1,6 +1,7 @@
 package forwarder
 
 import (
+	"cmp"
 	"context"
 	"sync/atomic"
 	"time"
@@ -23,6 +24,10 @@ type topicState struct {
 	// settled is the latest result of cursor.MappingStartPosition before which all records are known to have an outcome. It is used
 	// with Traits.HoldsKeys.
 	settled uint64
+	// hasPlaced is set once a record without a partition of its own was given one. Only such records move if the topic grows.
+	hasPlaced bool
+	// untoldCount is the number of partitions before a growth that was not reported yet, or 0.
+	untoldCount int32
 
 	all        partitionState // behind while the topic is not ready, and until it has caught up
 	partitions map[int32]*partitionState
@@ -58,9 +63,10 @@ func (r *sourceReader) checkPartitionCounts() error {
 		t.active = false
 		if route := r.pipeline.CachedRoute(t.name); t.ready && route != nil {
 			if count := int32(len(route.Topic.CurrentPartitions())); count > t.cursor.PartitionCount() {
-				if err := r.usePartitions(t.name, t.cursor, r.Source.State().Next, count); err != nil {
+				if err := r.usePartitions(t, t.cursor, r.Source.State().Next, count); err != nil {
 					return err
 				}
+				r.reportGrowth(t)
 			}
 		}
 	}
@@ -70,11 +76,20 @@ func (r *sourceReader) checkPartitionCounts() error {
 
 // usePartitions distributes the records from a position on over count partitions. Earlier records keep their partitions, because they
 // may have been sent.
-func (s *session) usePartitions(topic string, cursor *checkpoint.Cursor, from uint64, count int32) error {
-	s.Logger.WarnContext(ratelog.Unlimited(), "partitions were added to the topic: keys move to other partitions, and lose their order across this change",
-		"topic", topic, "partitions", count, "before", cursor.PartitionCount())
+func (s *session) usePartitions(t *topicState, cursor *checkpoint.Cursor, from uint64, count int32) error {
+	t.untoldCount = cmp.Or(t.untoldCount, cursor.PartitionCount())
 	cursor.UsePartitions(from, count)
 	return s.checkpointer.Sync()
+}
+
+// reportGrowth warns that a topic has grown, as soon as that matters to a record.
+func (s *session) reportGrowth(t *topicState) {
+	if t.untoldCount == 0 || !t.hasPlaced {
+		return
+	}
+	s.Logger.WarnContext(ratelog.Unlimited(), "partitions were added to the topic: keys move to other partitions, and lose their order across this change",
+		"topic", t.name, "partitions", t.cursor.PartitionCount(), "before", t.untoldCount)
+	t.untoldCount = 0
 }
 
 // topic returns the topic of the record at a position. For a new topic, recoverTopic runs in the background.
@@ -114,7 +129,7 @@ func (r *sourceReader) recoverTopic(ctx context.Context, name string, t *topicSt
 		})
 		r.recordSupport(name, err)
 		if err == nil && cursor.RecoveredPartitionCount() > cursor.PartitionCount() {
-			err = r.usePartitions(name, cursor, r.newFrom, cursor.RecoveredPartitionCount())
+			err = r.usePartitions(t, cursor, r.newFrom, cursor.RecoveredPartitionCount())
 		}
 		if err == nil {
 			cursor.Vanished = r.Source.CountLost
@@ -166,9 +181,13 @@ func (r *sourceReader) partition(t *topicState, topic string, number int32) *par
 }
 
 // partitionOf returns the partition of a record. It is the same in every process.
-func (t *topicState) partitionOf(record *journal.Record, position uint64) int32 {
+func (s *session) partitionOf(t *topicState, record *journal.Record, position uint64) int32 {
 	if record.Partition >= 0 {
 		return record.Partition
+	}
+	if !t.hasPlaced {
+		t.hasPlaced = true
+		s.reportGrowth(t)
 	}
 	return t.cursor.Partition(record.Key, position)
 }
