@@ -14,12 +14,16 @@ const StoredPartitionsMax = 5000
 
 // State is how far a copy has got, and what must stay the same for it to continue.
 //
-// Its encoding is the version, Source, Target, Since, KeepsPartitions, the number of partitions, and the offset and epoch of each. An
-// identity is its name, cluster and id. Numbers are signed varints, and texts follow their length.
+// Its encoding is the version, Source, Target, Since, Translate, RenewsTimestamps, KeepsPartitions, the number of partitions, and the
+// offset and epoch of each. An identity is its name, cluster and id. Numbers and flags are signed varints, and texts follow their length.
 type State struct {
 	Source, Target Identity
 	// Since is the text of --since with which the copy began.
 	Since string
+	// Translate is the value of --translate if the last run has translated schema ids, and else empty.
+	Translate string
+	// RenewsTimestamps is --renew-timestamps of the last run.
+	RenewsTimestamps bool
 	// KeepsPartitions is set if records go to the partition of the same number, and not by their keys.
 	KeepsPartitions bool
 	// Positions has an entry for each partition of the source.
@@ -35,12 +39,9 @@ func (s *State) Append(b []byte) []byte {
 		b = appendText(b, string(topic.ID[:]))
 	}
 	b = appendText(b, s.Since)
-
-	keeps := int64(0)
-	if s.KeepsPartitions {
-		keeps = 1
-	}
-	b = binary.AppendVarint(b, keeps)
+	b = appendText(b, s.Translate)
+	b = appendFlag(b, s.RenewsTimestamps)
+	b = appendFlag(b, s.KeepsPartitions)
 
 	b = binary.AppendVarint(b, int64(len(s.Positions)))
 	for _, p := range s.Positions {
@@ -48,6 +49,13 @@ func (s *State) Append(b []byte) []byte {
 		b = binary.AppendVarint(b, int64(p.Epoch))
 	}
 	return b
+}
+
+func appendFlag(b []byte, isSet bool) []byte {
+	if isSet {
+		return binary.AppendVarint(b, 1)
+	}
+	return binary.AppendVarint(b, 0)
 }
 
 func appendText(b []byte, text string) []byte {
@@ -68,6 +76,8 @@ func ParseState(encoded []byte) (*State, error) {
 		copy(topic.ID[:], in.text())
 	}
 	s.Since = in.text()
+	s.Translate = in.text()
+	s.RenewsTimestamps = in.number() == 1
 	s.KeepsPartitions = in.number() == 1
 
 	for range in.length() {

@@ -13,7 +13,7 @@ import (
 
 var sampleState = &State{
 	Source: Identity{Name: "orders", Cluster: "old", ID: [16]byte{1, 15: 2}}, Target: Identity{Name: "orders-copy", Cluster: "new"},
-	Since: "2h", KeepsPartitions: true, Positions: []Position{{Offset: 0, Epoch: NoEpoch}, {Offset: 1 << 40, Epoch: 7}},
+	Since: "2h", Translate: "auto", KeepsPartitions: true, Positions: []Position{{Offset: 0, Epoch: NoEpoch}, {Offset: 1 << 40, Epoch: 7}},
 }
 
 func TestState_OpensTheStoredSample(t *testing.T) {

@@ -16,6 +16,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/admin"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/fetch"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/translate"
 	stored "github.com/omnibus-kafka/omnibus/internal/journal"
 	"github.com/omnibus-kafka/omnibus/internal/timestamp"
@@ -34,7 +35,8 @@ type copyOptions struct {
 	// Translate holds the flags for schema ids.
 	Translate translate.Options
 
-	translator *translate.Translator // nil if ids stay as they are
+	renewsGiven bool                  // --renew-timestamps was given, perhaps as false
+	translator  *translate.Translator // nil if ids stay as they are
 }
 
 // defaultJournalPath is the value of --resume without a folder.
@@ -117,6 +119,7 @@ func (w *options) parseCopyArgs(args []string, flags *pflag.FlagSet, f *cli.Fact
 	c := w.Copy
 	c.Topic = args[0]
 	w.Topic = args[len(args)-1]
+	c.renewsGiven = flags.Changed("renew-timestamps")
 
 	var m cli.UsageErrors
 	if last := args[len(args)-1]; w.Resume == defaultJournalPath && len(args) == 2 && w.resumeAt.argumentsAfter() == 1 {
@@ -192,6 +195,32 @@ func (w *options) openTranslator(f *cli.Factory) error {
 		return cli.UsageError(err)
 	}
 	return nil
+}
+
+// translation returns the value of --translate if ids are translated, and else "".
+func (c *copyOptions) translation() string {
+	if c.translator == nil {
+		return ""
+	}
+	return c.Translate.Parts.String()
+}
+
+// checkContinues returns an error if the flags contradict the last run. A flag may change what the records become, as the copy's own
+// messages advise, but the omission of a flag or a variable must not.
+func (c *copyOptions) checkContinues(last *fetch.State) error {
+	var m cli.UsageErrors
+	m.AddIf(c.Since.isSet() && c.Since.text != last.Since, "it has begun without --since %s: omit that flag", &c.Since)
+	m.AddIf(last.RenewsTimestamps && !c.renewsGiven, "it has renewed the timestamps so far: add --renew-timestamps, or --renew-timestamps=false to keep them")
+
+	dropsTranslation := last.Translate != "" && c.Translate.Parts == translate.Auto && c.translation() != last.Translate
+	switch {
+	case !dropsTranslation:
+	case c.translator == nil:
+		m.Addf("it has translated schema ids so far: name both registries with --from-registry and --registry, or keep the ids with --translate none")
+	default:
+		m.Addf("it has used --translate %s so far: add that flag", last.Translate)
+	}
+	return m.Err()
 }
 
 // timeFlag is a time, or an age.

@@ -28,18 +28,17 @@ const copyStallWarning = "records wait in the journal for the target; after an i
 type copySink struct {
 	*journalSink
 	state    *fetch.State
-	sizes    sizeCheck
 	group    []omnibus.Record
 	groupMax int // records; 0 for no limit
 
 	note, storedNote []byte
 	storedAt         time.Time
-	// isAhead is set once the state has passed records that the journal lacks. It must not be stored then.
-	isAhead bool
+	// hasDropped is set once the state has passed records that the journal lacks. It must not be stored then.
+	hasDropped bool
 
-	// ahead has the groups that the target may not have yet, the oldest first.
-	ahead                     []storedGroup
-	aheadBytes, aheadBytesMax int64
+	// unacked has the groups that the target may not have yet, the oldest first.
+	unacked                       []storedGroup
+	unackedBytes, unackedBytesMax int64
 
 	outcomes     outcomeCounter // only for the progress
 	stopProgress func()
@@ -61,9 +60,8 @@ func newCopySink(r *run) *copySink {
 
 // restore opens the journal, because the source needs the note before it can open.
 func (c *copySink) restore(ctx context.Context) (*fetch.State, error) {
-	c.sizes = newSizeCheck(c.config)
-	c.aheadBytesMax = admin.IntSetting(c.config, "buffer.memory") / 2
-	c.config.Trace = &omnibus.Trace{BatchDone: c.outcomes.addBatch}
+	c.unackedBytesMax = admin.IntSetting(c.run.config, "buffer.memory") / 2
+	c.run.config.Trace = &omnibus.Trace{BatchDone: c.outcomes.addBatch}
 	if err := c.journalSink.open(ctx); err != nil {
 		return nil, err
 	}
@@ -103,17 +101,13 @@ func (c *copySink) start(ctx, reading context.Context) {
 	c.journalSink.start(ctx, reading)
 	c.stopProgress = c.showProgress(func() (progress, bool) {
 		p := progressOf(c.producer, &c.outcomes)
-		p.done, p.total = c.source.Progress()
+		p.done, p.total = c.run.source.Progress()
 		return p, true
 	})
 }
 
 // send adds a record to the group. The source's position is still at this record.
 func (c *copySink) send(ctx context.Context, record *omnibus.Record) bool {
-	if err := c.sizes.check(record); err != nil {
-		return c.skipInvalid(record, err)
-	}
-
 	isFull := c.groupMax > 0 && len(c.group) >= c.groupMax
 	if (isFull && !c.store(ctx)) || c.throttle(ctx, record) != nil {
 		c.tally.otherRuns++
@@ -133,7 +127,7 @@ func (c *copySink) store(ctx context.Context) bool {
 
 	c.note = c.state.Append(c.note[:0])
 	if err := c.storeGroup(ctx, group, omnibus.JournalNote{Name: copyNoteName, Value: c.note}, c.errors.origin); err != nil {
-		c.isAhead = true
+		c.hasDropped = true
 		c.tally.otherRuns += uint64(len(group))
 		c.failToStore(ctx, err)
 		return false
@@ -144,7 +138,7 @@ func (c *copySink) store(ctx context.Context) bool {
 
 func (c *copySink) save(ctx context.Context) error {
 	c.note = c.state.Append(c.note[:0])
-	if c.isAhead || len(c.group) > 0 || bytes.Equal(c.note, c.storedNote) {
+	if c.hasDropped || len(c.group) > 0 || bytes.Equal(c.note, c.storedNote) {
 		return nil
 	}
 	if err := c.dlq.Sync(); err != nil { // the note may pass dead letters
@@ -163,7 +157,7 @@ func (c *copySink) save(ctx context.Context) error {
 func (c *copySink) saveOrFail(ctx context.Context) bool {
 	err := c.save(ctx)
 	if err != nil {
-		c.isAhead = true
+		c.hasDropped = true
 		c.failToStore(ctx, err)
 	}
 	return err == nil
@@ -195,16 +189,16 @@ func (c *copySink) limitReadAhead(ctx context.Context, group []omnibus.Record) b
 			added.bytes += int64(len(header.Key) + len(header.Value))
 		}
 	}
-	c.ahead = append(c.ahead, added)
-	c.aheadBytes += added.bytes
+	c.unacked = append(c.unacked, added)
+	c.unackedBytes += added.bytes
 
-	for len(c.ahead) > 0 && (c.aheadBytes > c.aheadBytesMax || c.ahead[0].last.Done()) {
-		c.ahead[0].last.Wait(ctx) // onFailure reports an error
+	for len(c.unacked) > 0 && (c.unackedBytes > c.unackedBytesMax || c.unacked[0].last.Done()) {
+		c.unacked[0].last.Wait(ctx) // onFailure reports an error
 		if ctx.Err() != nil {
 			return false
 		}
-		c.aheadBytes -= c.ahead[0].bytes
-		c.ahead = c.ahead[1:]
+		c.unackedBytes -= c.unacked[0].bytes
+		c.unacked = c.unacked[1:]
 	}
 	return true
 }

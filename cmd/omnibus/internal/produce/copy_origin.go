@@ -104,15 +104,19 @@ func (o *originFlags) openRegistry(f *cli.Factory) (*schema.Registry, error) {
 	return registry, o.renameError(err)
 }
 
+// consumerNote matches the notes about a consumer's settings. A consumer's file is the natural one for a source.
+var consumerNote = regexp.MustCompile(`it is a (setting of a consumer|consumer setting)`)
+
 // openCluster returns the source's cluster. The error carries the exit code.
 func (o *originFlags) openCluster(ctx context.Context, f *cli.Factory) (*connect.Target, error) {
 	cluster, err := o.connect.Open(ctx, o.environment(f))
 	if err != nil {
 		return nil, o.renameError(err)
 	}
-	for i, note := range cluster.Notes {
-		cluster.Notes[i] = o.rename(note)
+	for _, note := range cluster.Notes {
+		if !consumerNote.MatchString(note) {
+			f.Logger().Warn(o.rename(note))
+		}
 	}
-	cluster.LogNotes(f.Logger())
 	return cluster, nil
 }

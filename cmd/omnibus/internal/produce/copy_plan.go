@@ -18,23 +18,24 @@ import (
 
 // open finds out what is left to copy, checks that the target can take it, and creates a missing target.
 func (t *topicSource) open(ctx context.Context) (err error) {
-	if err := t.openDLQ(); err != nil {
+	if err := t.run.openDLQ(); err != nil {
 		return cli.UsageError(err)
 	}
 	if err := t.openTopics(ctx); err != nil {
 		return err
 	}
-	if t.source, err = t.from.Describe(ctx); err != nil {
+	if t.sourceMeta, err = t.from.Describe(ctx); err != nil {
 		return t.sourceError(err)
 	}
-	if n := t.source.Partitions(); n > tagPartitionCount {
-		return cli.UsageError(fmt.Errorf("source %s has %d partitions, and a copy can read at most %d", t.Copy.Topic, n, tagPartitionCount))
+	if n := t.sourceMeta.Partitions(); n > tagPartitionCount {
+		return cli.UsageError(fmt.Errorf("source %s has %d partitions, and a copy can read at most %d", t.sourceName, n, tagPartitionCount))
 	}
 	settings, err := readableSettings(ctx, t.from)
 	if err != nil {
 		return t.sourceError(err)
 	}
-	tuneForCopy(&t.config, settings)
+	tuneForCopy(&t.run.config, settings)
+	t.sizes = newSizeCheck(t.run.config)
 
 	last, err := t.positions.restore(ctx)
 	if err != nil {
@@ -49,24 +50,24 @@ func (t *topicSource) open(ctx context.Context) (err error) {
 
 // openTopics opens both topics, without a request.
 func (t *topicSource) openTopics(ctx context.Context) (err error) {
-	sourceConfig := t.config
-	if t.Copy.From.namesCluster(t.factory) {
-		if t.origin, err = t.Copy.From.openCluster(ctx, t.factory); err != nil {
+	sourceConfig := t.run.config
+	if t.flags.From.namesCluster(t.run.factory) {
+		if t.origin, err = t.flags.From.openCluster(ctx, t.run.factory); err != nil {
 			return err
 		}
 		sourceConfig = t.origin.Config
 	}
-	if t.from, err = t.openTopic(sourceConfig, t.Copy.Topic, t.sourceError); err != nil {
+	if t.from, err = t.openTopic(sourceConfig, t.sourceName, t.sourceError); err != nil {
 		return err
 	}
-	if t.to, err = t.openTopic(t.config, t.Topic, t.targetError); err != nil {
+	if t.to, err = t.openTopic(t.run.config, t.targetName, t.targetError); err != nil {
 		return err
 	}
 
-	if t.service != nil { // it logs the trouble, also before there is a producer
+	if t.run.service != nil { // it logs the trouble, also before there is a producer
 		t.from.Notify = nil
-		t.sourceTrouble = t.from.Trouble
-		t.service.Watch(func() service.State { return service.State{SourceErr: t.from.Trouble()} })
+		t.run.sourceTrouble = t.from.Trouble
+		t.run.service.Watch(func() service.State { return service.State{SourceErr: t.from.Trouble()} })
 	}
 	return nil
 }
@@ -79,17 +80,17 @@ func (t *topicSource) openTopic(config omnibus.Config, name string, describe fun
 	if !t.waitsForClusters {
 		topic.Patience = max(time.Duration(admin.IntSetting(config, "max.block.ms")), 1) * time.Millisecond
 	}
-	topic.Notify = func(err error) { t.errors.printLine("still trying: " + describe(err).Error()) }
+	topic.Notify = func(err error) { t.run.errors.printLine("still trying: " + describe(err).Error()) }
 	return topic, nil
 }
 
 // sourceError says that an error is the source's, and gives it an exit code.
 func (t *topicSource) sourceError(err error) error {
-	cluster := t.cluster
+	cluster := t.run.cluster
 	if t.origin != nil {
 		cluster = t.origin.Cluster
 	}
-	named := fmt.Errorf("source %s on %s: %w", t.Copy.Topic, cluster, err)
+	named := fmt.Errorf("source %s on %s: %w", t.sourceName, cluster, err)
 	if errors.Is(err, fetch.ErrMissing) {
 		return cli.UsageError(named)
 	}
@@ -98,7 +99,7 @@ func (t *topicSource) sourceError(err error) error {
 
 // targetError is sourceError for the target.
 func (t *topicSource) targetError(err error) error {
-	return cli.Fatal(fmt.Errorf("target %s on %s: %w", t.Topic, t.cluster, err))
+	return cli.Fatal(fmt.Errorf("target %s on %s: %w", t.targetName, t.run.cluster, err))
 }
 
 // readableSettings returns a topic's settings, or nil if the user may not read them.
@@ -133,40 +134,35 @@ func (t *topicSource) plan(ctx context.Context, last *fetch.State, settings map[
 	if err := t.describeTarget(ctx); err != nil {
 		return err
 	}
-	if last != nil {
-		if t.state, err = t.continueState(last); err != nil {
-			return err
-		}
+	t.continues = last != nil
+	if last == nil {
+		t.state, err = t.newState(ctx, t.flags.Since)
+	} else {
+		t.state, err = t.continueState(ctx, last)
 	}
-	begins := t.state == nil
-	if begins {
-		if t.state, err = t.newState(ctx); err != nil {
-			return err
-		}
+	if err != nil {
+		return err
 	}
+	t.state.Translate = t.flags.translation()
+	t.state.RenewsTimestamps = t.flags.RenewTimestamps
 	if err := t.checkPartitioner(); err != nil {
 		return cli.UsageError(err)
 	}
 
-	t.growPositions(t.source.Partitions())
+	t.growPositions(t.sourceMeta.Partitions())
 	if err := t.positions.track(t.state); err != nil {
 		return cli.UsageError(err)
 	}
 	if err := t.findSpans(ctx); err != nil {
 		return t.sourceError(err)
 	}
-	if begins {
-		err = t.prepareTarget(ctx, settings)
-	} else {
-		err = t.createTargetIfMissing(ctx, settings)
-	}
-	if err != nil {
+	if err := t.prepareTarget(ctx, settings); err != nil {
 		return err
 	}
 
-	t.state.Target = t.target.Identity
+	t.state.Target = t.targetMeta.Identity
 	t.extendSpansIfFollowed()
-	if err := t.checkTargetPartitions(ctx, t.source.Partitions()); err != nil {
+	if err := t.checkTargetPartitions(ctx, t.sourceMeta.Partitions()); err != nil {
 		return err
 	}
 
@@ -177,13 +173,13 @@ func (t *topicSource) plan(ctx context.Context, last *fetch.State, settings map[
 	return nil
 }
 
-// newState returns the state of a copy that begins.
-func (t *topicSource) newState(ctx context.Context) (*fetch.State, error) {
-	partitions := t.source.Partitions()
+// newState returns the state of a copy that begins at a time, or else at the source's first records.
+func (t *topicSource) newState(ctx context.Context, since timeFlag) (*fetch.State, error) {
+	partitions := t.sourceMeta.Partitions()
 	var starts []int64
 	var err error
-	if t.Copy.Since.isSet() {
-		starts, err = t.from.OffsetsAt(ctx, partitions, t.Copy.Since.at)
+	if since.isSet() {
+		starts, err = t.from.OffsetsAt(ctx, partitions, since.at)
 	} else {
 		starts, err = t.from.Starts(ctx, partitions)
 	}
@@ -191,7 +187,7 @@ func (t *topicSource) newState(ctx context.Context) (*fetch.State, error) {
 		return nil, t.sourceError(err)
 	}
 
-	state := &fetch.State{Source: t.source.Identity, Since: t.Copy.Since.text, KeepsPartitions: t.isTargetMissing() || t.target.Partitions() == partitions}
+	state := &fetch.State{Source: t.sourceMeta.Identity, Since: since.text, KeepsPartitions: t.isTargetMissing() || t.targetMeta.Partitions() == partitions}
 	for _, offset := range starts {
 		state.Positions = append(state.Positions, fetch.Position{Offset: offset, Epoch: fetch.NoEpoch})
 	}
@@ -204,58 +200,67 @@ const (
 	replacedTargetRemedy = "continues with the records that were not copied yet"
 )
 
-// continueState returns the state with which a run continues after the last one, or nil if the copy begins again.
-func (t *topicSource) continueState(last *fetch.State) (*fetch.State, error) {
-	if last.Source.Name != t.Copy.Topic || last.Target.Name != t.Topic {
-		return nil, cli.UsageError(fmt.Errorf("%s belongs to the copy from %s to %s: choose another folder with --resume=DIR", t.Resume, last.Source.Name, last.Target.Name))
+// continueState returns the state with which a run continues after the last one.
+func (t *topicSource) continueState(ctx context.Context, last *fetch.State) (*fetch.State, error) {
+	if last.Source.Name != t.sourceName || last.Target.Name != t.targetName {
+		return nil, cli.UsageError(fmt.Errorf("%s belongs to the copy from %s to %s: choose another folder with --resume=DIR", t.run.Resume, last.Source.Name, last.Target.Name))
 	}
-	if since := &t.Copy.Since; since.isSet() && since.text != last.Since {
-		return nil, cli.UsageError(fmt.Errorf("--since is %s, but the copy in %s has begun without that: omit the flag to continue it, "+
-			"or begin another copy with --resume=DIR", since, t.Resume))
+	if err := t.flags.checkContinues(last); err != nil {
+		return nil, cli.UsageError(fmt.Errorf("this run cannot continue the copy in %s: %w", t.run.Resume, err))
 	}
 
-	if t.isTargetMissing() || !t.target.Is(last.Target) {
-		if err := t.resolveDoubt("target "+t.Topic, errors.New("it was deleted or recreated, or is on another cluster"), replacedTargetRemedy); err != nil {
+	if t.isTargetMissing() || !t.targetMeta.Is(last.Target) {
+		if err := t.resolveDoubt("target "+t.targetName, errors.New("it was deleted or recreated, or is on another cluster"), replacedTargetRemedy); err != nil {
 			return nil, t.targetError(err)
 		}
 	}
-	if !t.source.Is(last.Source) {
-		if err := t.resolveDoubt("source "+t.Copy.Topic, fetch.ErrReplaced, replacedSourceRemedy); err != nil {
+	if !t.sourceMeta.Is(last.Source) {
+		if err := t.resolveDoubt("source "+t.sourceName, fetch.ErrReplaced, replacedSourceRemedy); err != nil {
 			return nil, t.sourceError(err)
 		}
-		return nil, nil
+		return t.restartState(ctx, last)
 	}
-	if known := len(last.Positions); known > t.source.Partitions() {
-		return nil, t.sourceError(fmt.Errorf("a broker knows only %d of its %d partitions: run the copy again", t.source.Partitions(), known))
+	if known := len(last.Positions); known > t.sourceMeta.Partitions() {
+		return nil, t.sourceError(fmt.Errorf("a broker knows only %d of its %d partitions: run the copy again", t.sourceMeta.Partitions(), known))
 	}
 	return last, nil
 }
 
+// restartState returns the state for a source that has replaced the last one. All of its records are new.
+func (t *topicSource) restartState(ctx context.Context, last *fetch.State) (*fetch.State, error) {
+	state, err := t.newState(ctx, timeFlag{})
+	if err != nil {
+		return nil, err
+	}
+	state.Since = last.Since // so that the same command line stays valid
+	return state, nil
+}
+
 // resolveDoubt returns nil if the run is to continue although a topic is in doubt: --on-doubt again.
 func (t *topicSource) resolveDoubt(topic string, doubt error, remedy string) error {
-	if !t.resendsInDoubt() {
+	if !t.run.resendsInDoubt() {
 		return t.explainDoubt(doubt, remedy)
 	}
-	t.errors.printLine(fmt.Sprintf("%s: %v: --on-doubt again %s", topic, doubt, remedy))
+	t.run.errors.printLine(fmt.Sprintf("%s: %v: --on-doubt again %s", topic, doubt, remedy))
 	return nil
 }
 
 // explainDoubt adds to a doubt what the user can do.
 func (t *topicSource) explainDoubt(doubt error, remedy string) error {
-	if t.Resume == "" {
+	if t.run.Resume == "" {
 		return doubt
 	}
-	return fmt.Errorf("in doubt: %w; a run with --on-doubt again %s; another folder than %s in --resume=DIR begins a new copy", doubt, remedy, t.Resume)
+	return fmt.Errorf("in doubt: %w; a run with --on-doubt again %s; another folder than %s in --resume=DIR begins a new copy", doubt, remedy, t.run.Resume)
 }
 
 func (t *topicSource) resolveTruncation(truncated *fetch.TruncatedError) error {
-	return t.resolveDoubt("source "+t.Copy.Topic, truncated, fmt.Sprintf("reads it again from offset %d, which may duplicate records", truncated.From))
+	return t.resolveDoubt("source "+t.sourceName, truncated, fmt.Sprintf("reads it again from offset %d, which may duplicate records", truncated.From))
 }
 
 // checkPartitioner returns an error if records go by their keys, and the partitioner would not keep each key in order.
 func (t *topicSource) checkPartitioner() error {
-	_, hashes := hashSchemes[partitionerName(&t.config)]
-	if t.state.KeepsPartitions || (hashes && !t.config.IgnoreKeys) {
+	_, hashes := hashSchemes[partitionerName(&t.run.config)]
+	if t.state.KeepsPartitions || (hashes && !t.run.config.IgnoreKeys) {
 		return nil
 	}
 	return errors.New("the topics have different numbers of partitions, so records go by their keys: use a partitioner that hashes them, such as the default")
@@ -282,7 +287,7 @@ func (t *topicSource) addPartitions(ctx context.Context, partitions int) error {
 
 // findSpans sets the spans from the positions to the source's current end, or to --until.
 func (t *topicSource) findSpans(ctx context.Context) error {
-	partitions := t.source.Partitions()
+	partitions := t.sourceMeta.Partitions()
 	ends, err := t.from.Ends(ctx, partitions)
 	if err != nil {
 		return err
@@ -291,8 +296,8 @@ func (t *topicSource) findSpans(ctx context.Context) error {
 		return err
 	}
 	limits := ends
-	if t.Copy.Until.isSet() {
-		if limits, err = t.from.OffsetsAt(ctx, partitions, t.Copy.Until.at); err != nil {
+	if t.flags.Until.isSet() {
+		if limits, err = t.from.OffsetsAt(ctx, partitions, t.flags.Until.at); err != nil {
 			return err
 		}
 	}
@@ -327,7 +332,7 @@ func (t *topicSource) rewindTruncated(ctx context.Context, ends []int64) (err er
 }
 
 func (t *topicSource) extendSpansIfFollowed() {
-	if !t.Follow {
+	if !t.run.Follow {
 		return
 	}
 	for i := range t.spans {

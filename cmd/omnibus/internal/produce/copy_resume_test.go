@@ -1,6 +1,8 @@
 package produce_test
 
 import (
+	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
@@ -27,7 +29,7 @@ func TestCopyResume_LaterRunsCopyWhatWasAdded(t *testing.T) {
 	p.copy(cli.ExitOK, resume, "2 of 2")
 	p.wantValues("a", "b", "c")
 
-	p.copy(cli.ExitUsage, append(resume, "--since", "1h"), "has begun without that")
+	p.copy(cli.ExitUsage, append(resume, "--since", "1h"), "has begun without --since 1h")
 	p.copy(cli.ExitUsage, append(resume, "other"), "belongs to the copy from t to t")
 }
 
@@ -90,16 +92,48 @@ func TestCopyResume_KeepsAPositionThatHasPassedNoRecord(t *testing.T) {
 
 func TestCopyResume_ARecreatedSourceIsInDoubt(t *testing.T) {
 	p := newCopyPair(t, 1, nil)
-	resume := []string{p.resume()}
+	resume := []string{p.resume(), "--since", "1h"}
 	p.writeValues(0, "a")
 	p.copy(cli.ExitOK, resume)
 
 	p.recreate(p.from)
-	p.writeValues(0, "b", "c")
+	p.write(&kgo.Record{Value: []byte("b"), Timestamp: time.Now().Add(-2 * time.Hour)})
+	p.writeValues(0, "c")
 	p.copy(cli.ExitFatal, resume, "source t on", "in doubt", "--on-doubt again")
 	p.copy(cli.ExitOK, append(resume, "--on-doubt", "again"))
 	p.copy(cli.ExitOK, resume, "0 of 0")
 	p.wantValues("a", "b", "c")
+}
+
+func TestCopyResume_EachRunChecksTheRetention(t *testing.T) {
+	p := newCopyPair(t, 1, nil)
+	p.to.CreateTopic("t", 1, map[string]string{"retention.ms": "3600000"})
+	resume := []string{p.resume()}
+	p.copy(cli.ExitOK, resume)
+
+	p.write(&kgo.Record{Value: []byte("old"), Timestamp: time.Now().Add(-2 * time.Hour)})
+	p.copy(cli.ExitUsage, resume, "add --renew-timestamps, or give")
+	p.copy(cli.ExitOK, append(resume, "--renew-timestamps"), "1 of 1")
+	p.copy(cli.ExitUsage, resume, "has renewed the timestamps so far")
+	p.copy(cli.ExitOK, append(resume, "--renew-timestamps=false"))
+}
+
+func TestCopyResume_ARunThatOmitsTheRegistriesIsRefused(t *testing.T) {
+	p := newCopyPair(t, 1, nil)
+	p.writeValues(0, "no schema")
+	resume := []string{p.resume()}
+	named := slices.Clone(resume)
+	for _, flag := range []string{"--from-registry", "--registry"} {
+		registry := httptest.NewServer(http.NotFoundHandler())
+		defer registry.Close()
+		named = append(named, flag, registry.URL)
+	}
+
+	p.copy(cli.ExitOK, named)
+	p.copy(cli.ExitUsage, resume, "has translated schema ids so far")
+	p.copy(cli.ExitOK, append(named, "--translate", "values"))
+	p.copy(cli.ExitUsage, named, "has used --translate values so far")
+	p.copy(cli.ExitOK, append(resume, "--translate", "none"))
 }
 
 func TestCopyResume_AnotherClusterIsInDoubt(t *testing.T) {
@@ -149,9 +183,9 @@ func TestCopyResume_NewPartitionsOfTheSourceMoveNoKey(t *testing.T) {
 	p.writeValues(1, "b")
 	p.copy(cli.ExitFatal, resume, "omnibus topic alter t --partitions 2")
 	p.to.AddPartitions("t", 1)
-	p.copy(cli.ExitOK, resume)
-	if got := p.to.Records("t"); len(got[0]) != 1 || len(got[1]) != 1 {
-		t.Errorf("%v", got)
+	r := p.copy(cli.ExitOK, resume)
+	if got := p.to.Records("t"); len(got[0]) != 1 || len(got[1]) != 1 || strings.Contains(r.Err, "WARN") {
+		t.Errorf("%v\n%s", got, r.Err)
 	}
 }
 

@@ -33,21 +33,27 @@ const fetchMemory = 40 << 20
 
 // topicSource reads the committed records of a topic: `omnibus copy`.
 type topicSource struct {
-	*run
+	run                    *run
+	flags                  *copyOptions
+	sourceName, targetName string
+
 	positions positionStore
 	// waitsForClusters makes requests wait for the end of any outage.
 	waitsForClusters bool
 	// createsTarget is false if a missing target is only reported.
 	createsTarget bool
 
-	origin   *connect.Target // nil if the source is on the target's cluster
-	from, to *fetch.Topic
-	source   fetch.Metadata
-	target   fetch.Metadata // without partitions while it is missing
+	origin     *connect.Target // nil if the source is on the target's cluster
+	from, to   *fetch.Topic
+	sourceMeta fetch.Metadata
+	targetMeta fetch.Metadata // without partitions while it is missing
 	// state has the position of the first record that was neither accepted nor skipped, for each partition.
 	state *fetch.State
 	spans []fetch.Span
+	// continues is set if an earlier run has begun the copy.
+	continues bool
 
+	sizes       sizeCheck
 	record      omnibus.Record
 	headers     []omnibus.Header // of the records of the current pieces
 	count       uint64
@@ -82,12 +88,12 @@ func (noPositions) abandon()                                      {}
 
 func newTopicSource(r *run) *topicSource {
 	r.sourceMemory = fetchMemory
-	return &topicSource{run: r, positions: noPositions{}, createsTarget: true}
+	return &topicSource{run: r, flags: r.Copy, sourceName: r.Copy.Topic, targetName: r.Topic, positions: noPositions{}, createsTarget: true}
 }
 
 func (t *topicSource) read(ctx context.Context) {
-	reader := t.from.Read(t.source, fetch.ReadOptions{
-		Spans: t.spans, Follow: t.Follow, OnLoss: t.reportLoss, OnTruncation: t.resolveTruncation, OnOpenTransaction: t.reportOpenTransaction,
+	reader := t.from.Read(t.sourceMeta, fetch.ReadOptions{
+		Spans: t.spans, Follow: t.run.Follow, OnLoss: t.reportLoss, OnTruncation: t.resolveTruncation, OnOpenTransaction: t.reportOpenTransaction,
 	})
 	defer reader.Close()
 
@@ -113,8 +119,8 @@ func (t *topicSource) read(ctx context.Context) {
 
 // fail makes the run a failure, and prints why.
 func (t *topicSource) fail(err error) {
-	t.tally.fatal = true
-	t.errors.printLine("gave up: " + err.Error())
+	t.run.tally.fatal = true
+	t.run.errors.printLine("gave up: " + err.Error())
 }
 
 // sendPieces sends the records of some pieces, and reports whether to continue.
@@ -132,7 +138,7 @@ func (t *topicSource) sendPieces(ctx context.Context, pieces []fetch.Piece) bool
 		from := position.Offset
 		for _, fetched := range piece.Records {
 			*position = fetch.Position{Offset: fetched.Offset, Epoch: fetched.LeaderEpoch}
-			if t.stop.Load() || !t.sendRecord(ctx, fetched) {
+			if t.run.stop.Load() || !t.sendRecord(ctx, fetched) {
 				return false
 			}
 		}
@@ -142,26 +148,32 @@ func (t *topicSource) sendPieces(ctx context.Context, pieces []fetch.Piece) bool
 	return true
 }
 
+// largeRecordRemedy has two parts, because a topic's limit counts compressed bytes, and the producer's does not.
+const largeRecordRemedy = "raise the limit with -X max.request.size=BYTES; if the source has the record compressed, add --compression zstd as well"
+
 // sendRecord sends one record, and reports whether to continue.
 func (t *topicSource) sendRecord(ctx context.Context, fetched *kgo.Record) bool {
 	record := t.convert(fetched)
-	if t.Copy.translator != nil {
+	if t.flags.translator != nil {
 		if err := t.translate(ctx, record); err != nil {
 			return t.handleTranslationError(ctx, record, err)
 		}
 	}
 	t.count++
-	return t.sink.send(ctx, record)
+	if err := t.sizes.check(record); err != nil {
+		return t.run.skipInvalid(record, fmt.Errorf("%w: %s", err, largeRecordRemedy))
+	}
+	return t.run.sink.send(ctx, record)
 }
 
 // convert returns the record for the target. It is valid until the next call, and its slices as long as the piece.
 func (t *topicSource) convert(fetched *kgo.Record) *omnibus.Record {
 	record := &t.record
-	*record = omnibus.Record{Topic: t.Topic, Key: fetched.Key, Value: fetched.Value, Tag: tagOf(fetched.Partition, fetched.Offset)}
+	*record = omnibus.Record{Topic: t.targetName, Key: fetched.Key, Value: fetched.Value, Tag: tagOf(fetched.Partition, fetched.Offset)}
 	if t.state.KeepsPartitions {
 		record.Partition = omnibus.At(fetched.Partition)
 	}
-	if hasTimestamp := fetched.Timestamp.Unix() >= 0; hasTimestamp && !t.Copy.RenewTimestamps {
+	if hasTimestamp := fetched.Timestamp.Unix() >= 0; hasTimestamp && !t.flags.RenewTimestamps {
 		record.Timestamp = fetched.Timestamp
 	}
 
@@ -178,12 +190,12 @@ func (t *topicSource) convert(fetched *kgo.Record) *omnibus.Record {
 // translate replaces the schema ids of a record. A service waits for a registry that does not respond.
 func (t *topicSource) translate(ctx context.Context, record *omnibus.Record) error {
 	for attempt := 0; ; attempt++ {
-		err := t.Copy.translator.Translate(ctx, record)
-		if !t.Follow || !errors.Is(err, registry.ErrUnreachable) || ctx.Err() != nil {
+		err := t.flags.translator.Translate(ctx, record)
+		if !t.run.Follow || !errors.Is(err, registry.ErrUnreachable) || ctx.Err() != nil {
 			return err
 		}
 		if attempt == 0 {
-			t.errors.printLine("reading is paused: " + err.Error())
+			t.run.errors.printLine("reading is paused: " + err.Error())
 		}
 	}
 }
@@ -194,9 +206,9 @@ func (t *topicSource) handleTranslationError(ctx context.Context, record *omnibu
 	case ctx.Err() != nil:
 	case errors.Is(err, translate.ErrBadRecord):
 		t.count++
-		return t.handleBadInput(t.newDeadLetter(record, err.Error(), classBadInput), fmt.Errorf("%s: %w", t.LocationOf(record.Tag), err))
+		return t.run.handleBadInput(t.run.newDeadLetter(record, err.Error(), classBadInput), fmt.Errorf("%s: %w", t.LocationOf(record.Tag), err))
 	default:
-		t.failAt(record.Tag, err.Error())
+		t.run.failAt(record.Tag, err.Error())
 	}
 	return false
 }
@@ -204,14 +216,14 @@ func (t *topicSource) handleTranslationError(ctx context.Context, record *omnibu
 func (t *topicSource) reportLoss(loss fetch.Loss) {
 	t.result.Lost += loss.ToOffset - loss.FromOffset + 1
 	t.result.Losses = append(t.result.Losses, loss)
-	t.service.OnDataLost(omnibus.DataLoss{Topic: t.Copy.Topic, Partition: loss.Partition, FromOffset: loss.FromOffset, ToOffset: loss.ToOffset})
-	t.errors.print(fmt.Errorf("source %s, partition %d: the offsets %d to %d were deleted before they were read, so their records are lost",
-		t.Copy.Topic, loss.Partition, loss.FromOffset, loss.ToOffset))
+	t.run.service.OnDataLost(omnibus.DataLoss{Topic: t.sourceName, Partition: loss.Partition, FromOffset: loss.FromOffset, ToOffset: loss.ToOffset})
+	t.run.errors.print(fmt.Errorf("source %s, partition %d: the offsets %d to %d were deleted before they were read, so their records are lost",
+		t.sourceName, loss.Partition, loss.FromOffset, loss.ToOffset))
 }
 
 func (t *topicSource) reportOpenTransaction(partition int32, offset int64) {
-	t.errors.printLine(fmt.Sprintf("source %s, partition %d: waiting for the end of the transaction that began at offset %d; "+
-		"`omnibus transactions list --open` shows its owner", t.Copy.Topic, partition, offset))
+	t.run.errors.printLine(fmt.Sprintf("source %s, partition %d: waiting for the end of the transaction that began at offset %d; "+
+		"`omnibus transactions list --open` shows its owner", t.sourceName, partition, offset))
 }
 
 // CopySummary is the part of a summary that only a copy has.
@@ -228,15 +240,15 @@ type CopySummary struct {
 }
 
 func (t *topicSource) finish(s *Summary) error {
-	t.result.Source = t.Copy.Topic
-	if t.Copy.translator != nil {
-		t.result.Registered = t.Copy.translator.Registered()
+	t.result.Source = t.sourceName
+	if t.flags.translator != nil {
+		t.result.Registered = t.flags.translator.Registered()
 	}
 	s.CopySummary = &t.result
 	s.journal.isPartial = !s.Complete
 	s.status.badInput = s.status.badInput || t.result.Lost > 0
 	if t.created {
-		s.Created = []string{t.Topic}
+		s.Created = []string{t.targetName}
 	}
 
 	// The usual advice after a stop is to correct a line, which a topic does not allow.
@@ -255,7 +267,7 @@ func (t *topicSource) close() {
 		return
 	}
 	if err := t.origin.Close(); err != nil {
-		t.errors.printLine(err.Error())
+		t.run.errors.printLine(err.Error())
 	}
 }
 
@@ -263,7 +275,7 @@ func (t *topicSource) close() {
 func (t *topicSource) Count() uint64 { return t.count }
 
 func (t *topicSource) LocationOf(tag uint64) input.RecordLocation {
-	return input.LocationInTopic(t.Copy.Topic, int32(tag>>tagOffsetBits), tag&(1<<tagOffsetBits-1))
+	return input.LocationInTopic(t.sourceName, int32(tag>>tagOffsetBits), tag&(1<<tagOffsetBits-1))
 }
 
 func (t *topicSource) Progress() (done, total int64) { return t.done.Load(), t.total.Load() }

@@ -20,19 +20,19 @@ import (
 // defaultMessageBytesMax is Kafka's default for max.message.bytes.
 const defaultMessageBytesMax = 1048588
 
-func (t *topicSource) isTargetMissing() bool { return t.target.Partitions() == 0 }
+func (t *topicSource) isTargetMissing() bool { return t.targetMeta.Partitions() == 0 }
 
 // describeTarget looks up the target, which may be missing.
 func (t *topicSource) describeTarget(ctx context.Context) (err error) {
-	t.target, err = t.to.Describe(ctx)
+	t.targetMeta, err = t.to.Describe(ctx)
 	switch {
 	case errors.Is(err, fetch.ErrMissing):
-		t.target = fetch.Metadata{Identity: fetch.Identity{Name: t.Topic}}
+		t.targetMeta = fetch.Metadata{Identity: fetch.Identity{Name: t.targetName}}
 	case err != nil:
 		return t.targetError(err)
-	case t.target.Is(t.source.Identity):
+	case t.targetMeta.Is(t.sourceMeta.Identity):
 		return cli.UsageError(fmt.Errorf("the topic %s on %s would be copied onto itself: name another TARGET, or the source's cluster with --from-brokers",
-			t.Topic, t.cluster))
+			t.targetName, t.run.cluster))
 	}
 	return nil
 }
@@ -41,7 +41,7 @@ func (t *topicSource) describeTarget(ctx context.Context) (err error) {
 func (t *topicSource) inheritedSettings(source map[string]string) (map[string]string, error) {
 	if source == nil {
 		return nil, cli.UsageError(fmt.Errorf("the target %s does not exist, and the cleanup policy of the source cannot be read: "+
-			"create the target, or allow DescribeConfigs on the source", t.Topic))
+			"create the target, or allow DescribeConfigs on the source", t.targetName))
 	}
 
 	inherited := make(map[string]string)
@@ -64,11 +64,11 @@ func (t *topicSource) createTargetIfMissing(ctx context.Context, source map[stri
 		return err
 	}
 	if !t.createsTarget {
-		t.errors.printTo(t.factory.IO.Notes(), fmt.Sprintf("the topic %s would be created with %s", t.Topic, cli.Plural(t.source.Partitions(), "partition")))
+		t.run.errors.printTo(t.run.factory.IO.Notes(), fmt.Sprintf("the topic %s would be created with %s", t.targetName, cli.Plural(t.sourceMeta.Partitions(), "partition")))
 		return nil
 	}
 
-	if t.target, err = t.to.Create(ctx, t.source.Partitions(), inherited); err != nil {
+	if t.targetMeta, err = t.to.Create(ctx, t.sourceMeta.Partitions(), inherited); err != nil {
 		return t.targetError(err)
 	}
 	t.created = true
@@ -78,21 +78,21 @@ func (t *topicSource) createTargetIfMissing(ctx context.Context, source map[stri
 // checkTargetPartitions returns an error if records keep their partitions, and the target has fewer than the source. Sending them by
 // their keys from then on would change the order of keys.
 func (t *topicSource) checkTargetPartitions(ctx context.Context, needed int) error {
-	if !t.state.KeepsPartitions || t.isTargetMissing() || t.target.Partitions() >= needed {
+	if !t.state.KeepsPartitions || t.isTargetMissing() || t.targetMeta.Partitions() >= needed {
 		return nil
 	}
 	now, err := t.to.Describe(ctx)
 	if err != nil {
 		return t.targetError(err)
 	}
-	if t.target = now; now.Partitions() >= needed {
+	if t.targetMeta = now; now.Partitions() >= needed {
 		return nil
 	}
 	return t.targetError(fmt.Errorf("it has %s, and the source has got more: add them with omnibus topic alter %s --partitions %d, and run the copy again",
-		cli.Plural(now.Partitions(), "partition"), t.Topic, needed))
+		cli.Plural(now.Partitions(), "partition"), t.targetName, needed))
 }
 
-// prepareTarget refuses a copy that would go wrong from its first records on, and creates a missing target. It checks before it creates,
+// prepareTarget refuses a run that would go wrong from its first records on, and creates a missing target. It checks before it creates,
 // as far as the brokers tell in advance which settings a topic would get. source has the source's settings.
 func (t *topicSource) prepareTarget(ctx context.Context, source map[string]string) error {
 	checked, err := t.checkRetention(ctx, source)
@@ -114,7 +114,7 @@ func (t *topicSource) prepareTarget(ctx context.Context, source map[string]strin
 
 // checkRetention returns an error if the target would not keep the oldest records. checked is false if its retention is unknown.
 func (t *topicSource) checkRetention(ctx context.Context, source map[string]string) (checked bool, err error) {
-	if t.Copy.RenewTimestamps {
+	if t.flags.RenewTimestamps {
 		return true, nil
 	}
 	target, err := t.targetSettings(ctx, source)
@@ -130,7 +130,7 @@ func (t *topicSource) targetSettings(ctx context.Context, source map[string]stri
 		if settings, err = t.inheritedSettings(source); err != nil {
 			return nil, err
 		}
-		settings, err = t.to.SettingsIfCreated(ctx, t.source.Partitions(), settings)
+		settings, err = t.to.SettingsIfCreated(ctx, t.sourceMeta.Partitions(), settings)
 	} else {
 		settings, err = readableSettings(ctx, t.to)
 	}
@@ -143,8 +143,8 @@ func (t *topicSource) targetSettings(ctx context.Context, source map[string]stri
 // checkTimestamps returns an error if a target with these settings would delete or reject the oldest records.
 func (t *topicSource) checkTimestamps(ctx context.Context, target map[string]string) error {
 	if target["message.timestamp.type"] == "LogAppendTime" {
-		t.errors.printLine(fmt.Sprintf("target %s has message.timestamp.type=LogAppendTime, so the records get new timestamps; "+
-			"--renew-timestamps says that this is intended", t.Topic))
+		t.run.errors.printLine(fmt.Sprintf("target %s has message.timestamp.type=LogAppendTime, so the records get new timestamps; "+
+			"--renew-timestamps says that this is intended", t.targetName))
 		return nil
 	}
 
@@ -163,12 +163,19 @@ func (t *topicSource) checkTimestamps(ctx context.Context, target map[string]str
 			return t.sourceError(err)
 		}
 		if old != nil {
-			return cli.UsageError(fmt.Errorf("the source has records from %s, and the target %s would %s (%s=%d): add --renew-timestamps, "+
-				"leave them out with --since, or give the target a higher %[4]s",
-				old.Timestamp.UTC().Format(time.RFC3339), t.Topic, limit.verb, limit.setting, limit.age.Milliseconds()))
+			return cli.UsageError(fmt.Errorf("the source has records from %s, and the target %s would %s (%s=%d): %s",
+				old.Timestamp.UTC().Format(time.RFC3339), t.targetName, limit.verb, limit.setting, limit.age.Milliseconds(), t.oldRecordsRemedy(limit.setting)))
 		}
 	}
 	return nil
+}
+
+// oldRecordsRemedy says what to do about records that are older than a setting of the target allows.
+func (t *topicSource) oldRecordsRemedy(setting string) string {
+	if t.continues {
+		return "add --renew-timestamps, or give the target a higher " + setting
+	}
+	return "add --renew-timestamps, leave them out with --since, or give the target a higher " + setting
 }
 
 // firstRecordBefore returns a record at the beginning of a span that is older than a time, or nil.
@@ -191,7 +198,8 @@ func (t *topicSource) firstRecordBefore(ctx context.Context, cutoff time.Time) (
 
 // checkFirstSchema returns an error if the registries cannot translate the first record, for another reason than that record.
 func (t *topicSource) checkFirstSchema(ctx context.Context) error {
-	if t.Copy.translator == nil {
+	// A service that restarts must not wait here for an open transaction while other partitions get records.
+	if t.flags.translator == nil || (t.run.Follow && t.continues) {
 		return nil
 	}
 	record, err := t.firstRecord(ctx, t.spans)
@@ -216,7 +224,7 @@ func (t *topicSource) checkFirstSchema(ctx context.Context) error {
 
 // firstRecord returns the first committed record of any of the spans, or nil. It changes no position.
 func (t *topicSource) firstRecord(ctx context.Context, spans []fetch.Span) (*omnibus.Record, error) {
-	reader := t.from.Read(t.source, fetch.ReadOptions{ // the copy itself meets the same losses and truncations
+	reader := t.from.Read(t.sourceMeta, fetch.ReadOptions{ // the copy itself meets the same losses and truncations
 		Spans: spans, OnLoss: func(fetch.Loss) {}, OnTruncation: func(*fetch.TruncatedError) error { return nil }, OnOpenTransaction: t.reportOpenTransaction,
 	})
 	defer reader.Close()

@@ -211,6 +211,31 @@ func TestCopy_TheSourceHasItsOwnVariables(t *testing.T) {
 		"--from-sasl-username needs a password: put it in the variable OMNIBUS_FROM_SASL_PASSWORD")
 }
 
+func TestCopy_TakesAConsumersFileForTheSource(t *testing.T) {
+	p := newCopyPair(t, 1, nil)
+	for name, text := range map[string]string{
+		"consumer.properties": "group.id=g\nisolation.level=read_committed\n",
+		"kcat.conf":           "group.id=g\nqueued.min.messages=5\n",
+	} {
+		file := filepath.Join(p.dir, name)
+		must(t, os.WriteFile(file, []byte(text), 0o600))
+		if r := p.copy(cli.ExitOK, []string{"--from-config", file, "--quiet"}); r.Err != "" {
+			t.Errorf("%s: %s", name, r.Err)
+		}
+	}
+}
+
+func TestCopy_NamesTheRemedyForALargeCompressedRecord(t *testing.T) {
+	inBothModes(t, 1, nil, func(t *testing.T, p *copyPair, mode []string) {
+		large := strings.Repeat("x", 2_000_000)
+		p.writer = clientOf(t, p.from, kgo.ProducerBatchMaxBytes(3_000_000), kgo.ProducerBatchCompression(kgo.ZstdCompression()))
+		p.writeValues(0, large)
+		p.copy(cli.ExitBadInput, mode, "-X max.request.size=", "--compression zstd")
+		p.copy(cli.ExitOK, append(mode, "-X", "max.request.size=3000000", "--compression", "zstd"))
+		p.wantValues(large)
+	})
+}
+
 func TestCopy_RejectsMistakes(t *testing.T) {
 	t.Parallel()
 	for line, want := range map[string]string{
