@@ -35,6 +35,9 @@ type producerSink struct {
 	monitor  *monitor
 	callback func(omnibus.Ack, error) // prints a line of -o that needs no key; nil without -o
 
+	// isPlain is set if no flag asks for more work for each record.
+	isPlain bool
+
 	checkpoints checkpoints
 	// waitsForCluster makes a record wait for room in the buffer however long that takes.
 	waitsForCluster bool
@@ -66,6 +69,7 @@ func (noCheckpoints) MarkDeadLettered(uint64)             {}
 func newProducerSink(r *run) *producerSink {
 	s := &producerSink{baseSink: baseSink{r}, checkpoints: noCheckpoints{}, retentions: make(map[string]*retentionCheck)}
 	s.outcomes.mu.partitions = make(map[broker.TopicPartition]*PartitionSummary)
+	s.isPlain = r.acks == nil && r.limiter == nil && !r.Flags.Sync
 	if r.acks != nil {
 		s.callback = func(ack omnibus.Ack, err error) { s.printAck(&ack, nil, err) }
 	}
@@ -135,6 +139,22 @@ func (s *producerSink) send(ctx context.Context, record *omnibus.Record) bool {
 	if !record.Timestamp.IsZero() {
 		s.noteTimestamp(ctx, record)
 	}
+	if !s.isPlain {
+		return s.sendWithFlags(ctx, record)
+	}
+
+	// This is put without its checks, which would cost short lines 2 % of the command's time.
+	if err := s.producer.EnqueueFunc(ctx, *record, nil); err != nil {
+		if err = s.retryEnqueue(ctx, record, nil, err); err != nil {
+			return s.handleEnqueueError(ctx, record, err)
+		}
+	}
+	s.countAccepted(record)
+	return true
+}
+
+// sendWithFlags is send with --rate, -o or --sync.
+func (s *producerSink) sendWithFlags(ctx context.Context, record *omnibus.Record) bool {
 	if err := s.put(ctx, record); err != nil {
 		return s.handleEnqueueError(ctx, record, err)
 	}

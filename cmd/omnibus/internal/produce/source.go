@@ -93,11 +93,12 @@ func (l *lineSource) read(ctx context.Context) {
 // sendBuffered sends the records that are already read, and reports whether to continue. It is a fast path: for records of
 // 100 bytes, the extra work in Next costs a fifth of the producer's time.
 func (l *lineSource) sendBuffered(ctx context.Context) bool {
+	to, stop := l.sink, &l.stop
 	for record := range l.BufferedRecords {
 		if record.Topic == "" {
 			record.Topic = l.Topic
 		}
-		if !l.sink.send(ctx, record) || l.stop.Load() {
+		if !to.send(ctx, record) || stop.Load() {
 			return false
 		}
 	}
