@@ -9,7 +9,7 @@ import (
 
 // BacklogWarning is for a journal for which HasUnassignedBacklog is true.
 const BacklogWarning = "the journal has records from a run that never reached a cluster, and --embedded sends them to the embedded broker: " +
-	"if they were meant for another cluster, copy them there with omnibus consume"
+	"if they were meant for another cluster, copy them there with omnibus copy --from-embedded"
 
 // HasUnassignedBacklog reports whether --embedded is about to get the records of a journal that does not know its cluster. The producer
 // itself reports a change between known clusters.
