@@ -104,7 +104,7 @@ type Config struct {
 	BatchBytes int
 	// BatchBytesMax is the size up to which a batch may grow beyond BatchBytes, before compression. A batch grows only
 	// while earlier batches of its partition are in flight. Set it to BatchBytes if batches must not grow, as in Java. It
-	// must be at least BatchBytes, and at most BufferBytes. It may exceed MaxRequestBytes only if it equals BatchBytes.
+	// must be at least BatchBytes, and at most BufferBytes. Unless it equals BatchBytes, it must be at most MaxRequestBytes.
 	// The default is MaxRequestBytes or half of BufferBytes, whichever is less, but at least BatchBytes. Java: none;
 	// omnibus.batch.size.max.
 	BatchBytesMax int

@@ -46,7 +46,7 @@ type options struct {
 	Journal string
 	// Follow is --follow: continue with the file as it grows, and after its rotations.
 	Follow bool
-	// ExitAtEnd is --exit-at-end: with Follow, end when the complete lines that exist are sent.
+	// ExitAtEnd is --exit-at-end: with Follow, end when the lines that exist are sent.
 	ExitAtEnd bool
 	// Olddir is --olddir: another folder to which rotations move that file.
 	Olddir string

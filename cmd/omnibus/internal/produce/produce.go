@@ -72,7 +72,7 @@ func (w *options) addTo(flags *pflag.FlagSet) {
 	flags.StringVar(&w.Resume, "resume", "", "continue where the last run ended, exactly once and even after kill -9; `FILE` stores the position (default: next to the first input)")
 	w.makeResumeOptional(flags, defaultBookmarkPath)
 	flags.BoolVar(&w.Follow, "follow", false, "with --resume: keep reading the file as it grows, across rotations, until a signal arrives")
-	flags.BoolVar(&w.ExitAtEnd, "exit-at-end", false, "with --follow: send the complete lines that exist now, including those in rotated files, and exit")
+	flags.BoolVar(&w.ExitAtEnd, "exit-at-end", false, "with --follow: send the lines that exist now, including those in rotated files, and exit")
 	flags.Var((*olddirFlag)(&w.Olddir), "olddir", "with --follow or a pattern: the `folder` that rotated files are moved to, unless it is the file's own folder or a subfolder of it")
 	flags.StringVar(&w.Journal, "journal", "", "store each line of standard input in this `directory` first, then send it exactly once, "+
 		"even across outages; -o prints when the line is on disk")
