@@ -12,6 +12,13 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/javaconfig"
 )
 
+func init() {
+	javaconfig.SetHelpers = func(config any, h javaconfig.Helpers) {
+		c := config.(*Config)
+		c.java = c.java.WithHelpers(h)
+	}
+}
+
 // Security returns the TLS configuration and the SASL mechanism for connections to the cluster, so that another client
 // can use them. They combine Config.TLS and Config.SASL with the settings that have Java names. Either is nil if the
 // cluster does not use it. Security reads the files that ssl.* names, and the TLS configuration holds their contents; a
@@ -100,6 +107,20 @@ func securitySetter(name, def string) func(c *Config, value string) (string, err
 		c.java = next
 		return "", nil
 	}
+}
+
+// retrieverProperty returns the entry of the class that gets OAuth tokens. Only Kafka's own classes have an effect.
+func retrieverProperty(name string) javaProperty {
+	key := securityProperty(name, "CLASS", javaconfig.DefaultRetriever)
+	set := key.set
+	key.set = func(c *Config, class string) (string, error) {
+		if class != "" && !javaconfig.IsKafkasRetriever(class) {
+			c.java = c.java.Without(name)
+			return whyJavaLogin, nil
+		}
+		return set(c, class)
+	}
+	return key
 }
 
 // setLoginHandler keeps the class of a login handler if it changes the login. It returns what replaces the class, or else note.

@@ -21,7 +21,6 @@ const (
 	whyJavaLogin    = "Java classes cannot run here; Kafka's own logins are built in, and any other class is ignored"
 	whyTokenRefresh = "a token is fetched when a connection needs one, and used for 80% of its lifetime; there is no background refresh"
 	whyTokenRetry   = "a failed token request is retried at the next connection attempt (reconnect.backoff.ms)"
-	whyAssertion    = "this version authenticates to an identity provider only with a client id and secret (KIP-768), not with assertions (KIP-1139)"
 	whyBrokerSide   = "it applies to brokers, not to producers"
 )
 
@@ -118,17 +117,28 @@ var javaProperties = []javaProperty{
 	securityProperty("sasl.mechanism", "STRING", "GSSAPI"),
 	noEffectProperty("sasl.oauthbearer.allow.unverified.audience", "BOOLEAN", "false", whyBrokerSide),
 	noEffectProperty("sasl.oauthbearer.allow.unverified.issuer", "BOOLEAN", "false", whyBrokerSide),
-	unsupportedProperty("sasl.oauthbearer.assertion.algorithm", "STRING", "RS256", whyAssertion),
-	unsupportedProperty("sasl.oauthbearer.assertion.claim.aud", "STRING", "null", whyAssertion),
-	unsupportedProperty("sasl.oauthbearer.assertion.claim.exp.seconds", "INT", "300", whyAssertion),
-	unsupportedProperty("sasl.oauthbearer.assertion.claim.iss", "STRING", "null", whyAssertion),
-	unsupportedProperty("sasl.oauthbearer.assertion.claim.jti.include", "BOOLEAN", "false", whyAssertion),
-	unsupportedProperty("sasl.oauthbearer.assertion.claim.nbf.seconds", "INT", "60", whyAssertion),
-	unsupportedProperty("sasl.oauthbearer.assertion.claim.sub", "STRING", "null", whyAssertion),
-	unsupportedProperty("sasl.oauthbearer.assertion.file", "STRING", "null", whyAssertion),
-	unsupportedProperty("sasl.oauthbearer.assertion.private.key.file", "STRING", "null", whyAssertion),
-	unsupportedProperty("sasl.oauthbearer.assertion.private.key.passphrase", "PASSWORD", "null", whyAssertion),
-	unsupportedProperty("sasl.oauthbearer.assertion.template.file", "STRING", "null", whyAssertion),
+	// The algorithm that signs assertions.
+	securityProperty("sasl.oauthbearer.assertion.algorithm", "STRING", "RS256"),
+	// The audience of signed assertions, usually the token endpoint.
+	securityProperty("sasl.oauthbearer.assertion.claim.aud", "STRING", "null"),
+	// How long a signed assertion is valid.
+	securityProperty("sasl.oauthbearer.assertion.claim.exp.seconds", "INT", "300"),
+	// The issuer of signed assertions. With it, an assertion replaces the client's secret.
+	securityProperty("sasl.oauthbearer.assertion.claim.iss", "STRING", "null"),
+	// Gives each signed assertion a random id.
+	securityProperty("sasl.oauthbearer.assertion.claim.jti.include", "BOOLEAN", "false"),
+	// How long before its signing an assertion is valid, for clocks that differ.
+	securityProperty("sasl.oauthbearer.assertion.claim.nbf.seconds", "INT", "60"),
+	// The subject of signed assertions.
+	securityProperty("sasl.oauthbearer.assertion.claim.sub", "STRING", "null"),
+	// A file with an assertion that another program renews. It replaces the client's secret and the key.
+	securityProperty("sasl.oauthbearer.assertion.file", "STRING", "null"),
+	// The PEM file with the key that signs assertions.
+	securityProperty("sasl.oauthbearer.assertion.private.key.file", "STRING", "null"),
+	// The passphrase of that key, if it is encrypted.
+	securityProperty("sasl.oauthbearer.assertion.private.key.passphrase", "PASSWORD", "null"),
+	// A JSON file with further fields of signed assertions, under "header" and "payload".
+	securityProperty("sasl.oauthbearer.assertion.template.file", "STRING", "null"),
 	// The client id for requesting a token.
 	securityProperty("sasl.oauthbearer.client.credentials.client.id", "STRING", "null"),
 	// The client secret for requesting a token.
@@ -142,7 +152,8 @@ var javaProperties = []javaProperty{
 	noEffectProperty("sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms", "LONG", "10000", whyBrokerSide),
 	noEffectProperty("sasl.oauthbearer.jwks.endpoint.retry.backoff.ms", "LONG", "100", whyBrokerSide),
 	noEffectProperty("sasl.oauthbearer.jwks.endpoint.url", "STRING", "null", whyBrokerSide),
-	noEffectProperty("sasl.oauthbearer.jwt.retriever.class", "CLASS", "org.apache.kafka.common.security.oauthbearer.DefaultJwtRetriever", whyJavaLogin),
+	// Kafka's JwtBearerJwtRetriever sends the assertion as the grant. Classes that are not Kafka's are ignored.
+	retrieverProperty("sasl.oauthbearer.jwt.retriever.class"),
 	noEffectProperty("sasl.oauthbearer.jwt.validator.class", "CLASS", "org.apache.kafka.common.security.oauthbearer.DefaultJwtValidator", whyBrokerSide),
 	// The scope to request.
 	securityProperty("sasl.oauthbearer.scope", "STRING", "null"),

@@ -34,6 +34,7 @@ import (
 var ErrPassword = errors.New("wrong password")
 
 // Decode reads a key store. It returns the private keys with their certificate chains, and the trusted certificates.
+// A key that is alone in a PEM file has no chain.
 // password is the password of the store. If it is empty, the integrity of a JKS store is not checked, as in Java.
 // keyPassword is the password of the private keys; if it is empty, password is used. Errors contain neither password.
 func Decode(data []byte, password, keyPassword string) ([]tls.Certificate, []*x509.Certificate, error) {
@@ -179,6 +180,9 @@ func decodePEM(data []byte, keyPassword string) ([]tls.Certificate, []*x509.Cert
 	}
 	if key == nil {
 		return nil, trusted, nil
+	}
+	if len(chain) == 0 {
+		return []tls.Certificate{{PrivateKey: key}}, trusted, nil
 	}
 	made, err := newKeyPair(key, chain)
 	return []tls.Certificate{made}, trusted, err

@@ -41,6 +41,7 @@ type Roundtrip func(request kmsg.Request) (kmsg.Response, error)
 
 // LoginAttempt is an authentication that the mechanism has prepared and Run carries out.
 type LoginAttempt struct {
+	source    sasl.Mechanism
 	mechanism string
 	session   sasl.Session
 	message   []byte // the mechanism's first message
@@ -50,7 +51,7 @@ type LoginAttempt struct {
 // BeginLogin lets the mechanism prepare, which may include fetching a token. It blocks until the mechanism returns; the mechanism
 // should stop when ctx ends. address is the broker's "host:port". The error is a *LoginError.
 func BeginLogin(ctx context.Context, mechanism sasl.Mechanism, address string) (a *LoginAttempt, err error) {
-	a = &LoginAttempt{mechanism: mechanism.Name()}
+	a = &LoginAttempt{source: mechanism, mechanism: mechanism.Name()}
 	err = recoverPanic(func() (err error) {
 		a.session, a.message, err = mechanism.Authenticate(ctx, address)
 		return err
@@ -80,6 +81,24 @@ func (a *LoginAttempt) Run(roundTrip Roundtrip) (lifetime time.Duration, err err
 	if err := a.sendHandshake(roundTrip); err != nil {
 		return 0, err
 	}
+
+	lifetime, err = a.exchange(roundTrip)
+	if _, rejected := errors.AsType[*LoginError](err); rejected {
+		RejectCredentials(a.source)
+	}
+	return lifetime, err
+}
+
+// RejectCredentials tells a mechanism that a broker has rejected its login. One that keeps a token or a password between logins has
+// a method Reject, and gets a new one.
+func RejectCredentials(mechanism sasl.Mechanism) {
+	if keeper, ok := mechanism.(interface{ Reject() bool }); ok {
+		keeper.Reject()
+	}
+}
+
+// exchange does the rounds after the handshake.
+func (a *LoginAttempt) exchange(roundTrip Roundtrip) (lifetime time.Duration, err error) {
 	message, done := a.message, false
 	for a.round = 1; a.round <= saslRoundsMax; a.round++ {
 		resp, err := a.send(roundTrip, message)

@@ -79,7 +79,7 @@ func (e *LoginError) advice() string {
 	case "GSSAPI":
 		return "check the principal and sasl.kerberos.service.name"
 	case "AWS_MSK_IAM":
-		return "check the AWS access key, the clock, and the role's kafka-cluster:Connect permission"
+		return "check the AWS identity, the clock, and the role's kafka-cluster:Connect permission"
 	}
 	return "check the user name and the password"
 }

@@ -1,14 +1,15 @@
 package clientconfig
 
+import "github.com/omnibus-kafka/omnibus/internal/javaconfig"
+
 // These are reasons that several settings share.
 const (
-	whyVersions  = "API versions are always negotiated: Kafka 2.1 or newer is required"
-	whyUnsigned  = "unsigned tokens are only for tests: use sasl.oauthbearer.method=oidc with a token endpoint"
-	whyAssertion = "only a client id and secret are supported for an identity provider, not assertions"
-	whyLogging   = "omnibus has its own log and statistics: Config.Logger and Producer.Stats, or --summary"
-	whyChannels  = "it is specific to confluent-kafka-go: outcomes come from Send, a Delivery or a callback"
-	whyMock      = "use package kafkatest or --embedded instead"
-	whyConsumer  = "it is a consumer setting"
+	whyVersions = "API versions are always negotiated: Kafka 2.1 or newer is required"
+	whyUnsigned = "unsigned tokens are only for tests: use sasl.oauthbearer.method=oidc with a token endpoint"
+	whyLogging  = "omnibus has its own log and statistics: Config.Logger and Producer.Stats, or --summary"
+	whyChannels = "it is specific to confluent-kafka-go: outcomes come from Send, a Delivery or a callback"
+	whyMock     = "use package kafkatest or --embedded instead"
+	whyConsumer = "it is a consumer setting"
 )
 
 // maxMillis is the largest of Java's times, which is not reached.
@@ -141,11 +142,11 @@ var librdkafkaRules = map[string]translationRule{
 	"sasl.oauthbearer.scope":                            {to: "sasl.oauthbearer.scope"},
 	"sasl.oauthbearer.extensions":                       {},
 	"sasl.oauthbearer.token.endpoint.url":               {to: "sasl.oauthbearer.token.endpoint.url"},
-	"sasl.oauthbearer.grant.type":                       {rejected: "only a client id and secret are supported for an identity provider: remove it", unless: []string{"client_credentials"}},
-	"sasl.oauthbearer.assertion.private.key.pem":        {rejected: whyAssertion},
-	"sasl.oauthbearer.assertion.jwt.template.file":      {rejected: whyAssertion},
+	"sasl.oauthbearer.grant.type":                       {to: javaconfig.Retriever, convert: convertGrantType},
+	"sasl.oauthbearer.assertion.private.key.pem":        {rejected: "put the key in a file, and set sasl.oauthbearer.assertion.private.key.file"},
+	"sasl.oauthbearer.assertion.jwt.template.file":      {to: "sasl.oauthbearer.assertion.template.file"},
 	"sasl.oauthbearer.metadata.authentication.type": {rejected: "tokens from a cloud metadata service are not supported: " +
-		"use a client id and a secret, or set Config.SASL in a program", unless: []string{"none"}},
+		"use a client secret or an assertion, --sasl-password-command, or in Go Config.SASL", unless: []string{"none"}},
 
 	// Logs, statistics and internals.
 	"debug":                       {ignored: "use omnibus doctor and --summary for diagnostics"},

@@ -2,6 +2,8 @@ package clientconfig
 
 import (
 	"strings"
+
+	"github.com/omnibus-kafka/omnibus/internal/javaconfig"
 )
 
 // These are the login modules of Java clients.
@@ -99,6 +101,17 @@ func (t *translation) convertOAuthBearer() {
 	if len(options) > 0 {
 		t.setJAAS(bearerModule, options, t.givenSettings("sasl.oauthbearer.extensions", "https.ca.location", "https.ca.pem"))
 	}
+}
+
+// convertGrantType returns the class of Java's client that uses an OAuth grant.
+func convertGrantType(grant string) (class, note string) {
+	switch strings.ToLower(grant) {
+	case "client_credentials":
+		return javaconfig.DefaultRetriever, ""
+	case javaconfig.JWTBearerGrant:
+		return javaconfig.JWTBearerRetriever, ""
+	}
+	return grant, "want client_credentials or " + javaconfig.JWTBearerGrant
 }
 
 // convertClientCert combines the client's certificate and key, which librdkafka has in separate settings.

@@ -13,7 +13,7 @@ import (
 )
 
 // awsSDKAdvice describes the alternative for credentials that only Amazon's SDK can provide.
-const awsSDKAdvice = "instance roles, container roles and single sign-on require Amazon's SDK: " +
+const awsSDKAdvice = "instance roles, container roles and single sign-on require Amazon's SDK, which only the command has: " +
 	"set Config.SASL to aws.ManagedStreamingIAM of franz-go's sasl/aws with its credentials"
 
 // awsCredentials returns a function that gets the access key for each authentication: from the environment, or else from the

@@ -3,8 +3,6 @@ package javaconfig
 import (
 	"cmp"
 	"context"
-	"encoding/base64"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -21,6 +19,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
+
+	"github.com/omnibus-kafka/omnibus/internal/credential"
 )
 
 const (
@@ -30,65 +30,67 @@ const (
 	extensionPrefix = "extension_"
 )
 
-// oauthBearerMechanism returns the OAUTHBEARER mechanism, with a token from a file or from an identity provider.
+// oauthBearerMechanism returns the OAUTHBEARER mechanism, with a token from a program, a file or an identity provider.
 func (s *Settings) oauthBearerMechanism(decode Decoder) (sasl.Mechanism, error) {
-	token, err := s.tokenFunc(decode)
+	tokens, err := s.bearerTokens(decode)
 	if err != nil {
 		return nil, err
 	}
-	var last atomic.Pointer[string]
-	return &principalMechanism{oauth.Oauth(func(ctx context.Context) (oauth.Auth, error) {
+
+	var lastSubject atomic.Value
+	mechanism := oauth.Oauth(func(ctx context.Context) (oauth.Auth, error) {
 		l, err := s.oauthBearerLogin()
 		if err != nil {
 			return oauth.Auth{}, err
 		}
-		text, err := token(ctx)
-		subject := jwtSubject(text)
-		last.Store(&subject)
-		return oauth.Auth{Token: text.Reveal(), Extensions: saslExtensions(l)}, err
-	}), func() string {
-		if subject := last.Load(); subject != nil {
-			return *subject
-		}
-		return ""
-	}}, nil
+		token, err := tokens.get(ctx)
+		lastSubject.Store(jwtSubject(token))
+		return oauth.Auth{Token: token.Reveal(), Extensions: saslExtensions(l)}, err
+	})
+	principal := func() string {
+		subject, _ := lastSubject.Load().(string)
+		return subject
+	}
+	return &principalMechanism{Mechanism: mechanism, secretSource: tokens, principal: principal}, nil
 }
 
-// tokenFunc returns the function that gets a token.
-func (s *Settings) tokenFunc(decode Decoder) (func(context.Context) (Secret, error), error) {
+// bearerTokens returns the source of tokens that the settings describe.
+func (s *Settings) bearerTokens(decode Decoder) (secretSource, error) {
 	first, err := s.oauthBearerLogin()
 	if err != nil {
-		return nil, err
+		return secretSource{}, err
 	}
 	for name := range first.Options {
 		if strings.HasPrefix(name, "unsecuredLogin") {
-			return nil, fmt.Errorf("no %s: unsigned tokens are only for Java's own tests; use a token endpoint", name)
+			return secretSource{}, fmt.Errorf("no %s: unsigned tokens are only for Java's own tests; use a token endpoint", name)
 		}
 	}
+
 	switch endpoint := s.tokenEndpointURL(); {
+	case s.program() != nil:
+		return s.programSource(), nil
 	case first.Option(tokenFileOption) != "":
-		return tokenFileReader(first.Option(tokenFileOption)), nil
+		return tokenFileSource(first.Option(tokenFileOption)), nil
 	case first.Option(tokenOption) != "":
-		return func(context.Context) (Secret, error) {
-			l, err := s.oauthBearerLogin()
-			if err != nil {
-				return Secret{}, err
-			}
-			return l.Options[tokenOption], nil
-		}, nil
+		return secretSource{get: s.tokenInLogin}, nil
 	case endpoint == "":
-		return nil, s.noEndpointError()
+		return secretSource{}, s.noEndpointError()
 	case checkEndpoint(endpoint) != nil:
-		return nil, fmt.Errorf("%s that is %w", endpointOption, checkEndpoint(endpoint))
+		return secretSource{}, fmt.Errorf("%s that is %w", endpointOption, checkEndpoint(endpoint))
 	case strings.HasPrefix(endpoint, "file:"):
-		return tokenFileReader(fileURLPath(endpoint, runtime.GOOS == "windows")), nil
+		return tokenFileSource(fileURLPath(endpoint, runtime.GOOS == "windows")), nil
 	default:
-		source, err := s.newTokenSource(endpoint, first, decode)
-		if err != nil {
-			return nil, err
-		}
-		return source.Token, nil
+		return s.providerSource(endpoint, first, decode)
 	}
+}
+
+// tokenInLogin returns the token among the login's options.
+func (s *Settings) tokenInLogin(context.Context) (Secret, error) {
+	l, err := s.oauthBearerLogin()
+	if err != nil {
+		return Secret{}, err
+	}
+	return l.Options[tokenOption], nil
 }
 
 // tokenEndpointURL returns the address of the token endpoint, or "".
@@ -102,21 +104,11 @@ func (s *Settings) tokenEndpointURL() string {
 // jwtSubject returns the subject of a token, which brokers use as the name of the client (sasl.oauthbearer.sub.claim.name). It
 // returns "" if the token cannot be read. Only the broker verifies the signature.
 func jwtSubject(token Secret) string {
-	parts := strings.Split(token.Reveal(), ".")
-	if len(parts) != 3 {
+	subject := credential.ReadClaims(token.Reveal()).Subject
+	if len(subject) > 255 {
 		return ""
 	}
-	data, err := base64.RawURLEncoding.DecodeString(parts[1])
-	if err != nil {
-		return ""
-	}
-	var claims struct {
-		Subject string `json:"sub"`
-	}
-	if json.Unmarshal(data, &claims) != nil || len(claims.Subject) > 255 {
-		return ""
-	}
-	return claims.Subject
+	return subject
 }
 
 // saslExtensions returns the login's extensions, without their prefix.
@@ -130,12 +122,13 @@ func saslExtensions(l *LoginModule) map[string]string {
 	return sent
 }
 
-// tokenFileReader returns a function that reads the token from a file each time, because another program renews it.
-func tokenFileReader(path string) func(context.Context) (Secret, error) {
-	return func(context.Context) (Secret, error) {
+// tokenFileSource returns a source that reads the token from a file each time, because another program renews it.
+func tokenFileSource(path string) secretSource {
+	read := func(context.Context) (Secret, error) {
 		data, err := readFile(path)
 		return NewSecret(strings.TrimSpace(string(data))), err
 	}
+	return secretSource{get: read, origin: "the token is from " + path}
 }
 
 // driveLetterPattern matches the beginning of a path with a drive letter in a URL.
@@ -155,37 +148,66 @@ func fileURLPath(address string, windows bool) string {
 	return driveLetterPattern.ReplaceAllString(path, "$1")
 }
 
-// newTokenSource returns the source of tokens.
-func (s *Settings) newTokenSource(endpoint string, first *LoginModule, decode Decoder) (*TokenSource, error) {
-	credentials := func() (OAuthCredentials, error) {
-		l, err := s.oauthBearerLogin()
-		if err != nil {
-			return OAuthCredentials{}, err
-		}
-		return s.clientCredentials(l)
-	}
-	if _, err := s.clientCredentials(first); err != nil {
-		return nil, err
+// providerSource returns the source of an identity provider's tokens.
+func (s *Settings) providerSource(endpoint string, first *LoginModule, decode Decoder) (secretSource, error) {
+	if _, err := s.clientCredentials(decode); err != nil {
+		return secretSource{}, err
 	}
 	client, err := s.httpClient(first, decode)
 	if err != nil {
-		return nil, err
+		return secretSource{}, err
 	}
-	scope := cmp.Or(s.text("sasl.oauthbearer.scope"), first.Option("scope"))
-	return NewTokenSource(OAuthConfig{
-		Endpoint: endpoint, Credentials: credentials, Scope: scope, Audience: first.Option(audienceOption), Client: client,
+
+	source := NewTokenSource(OAuthConfig{
+		Endpoint: endpoint,
+		Credentials: func() (OAuthCredentials, error) {
+			credentials, err := s.clientCredentials(decode)
+			if problem, ok := errors.AsType[*settingError](err); ok {
+				err = fmt.Errorf("%s is %s, want %s", problem.Name, problem.Value, problem.Want)
+			}
+			return credentials, err
+		},
+		Scope:     cmp.Or(s.text("sasl.oauthbearer.scope"), first.Option("scope")),
+		Audience:  first.Option(audienceOption),
 		URLEncode: strings.EqualFold(s.text("sasl.oauthbearer.header.urlencode"), "true"),
-	}), nil
+		Client:    client,
+	})
+
+	proof := "the client's secret"
+	if s.usesAssertion() {
+		proof = s.assertionOrigin()
+	}
+	return secretSource{get: source.Token, reject: source.tokens.Reject, origin: fmt.Sprintf("the token is from %s, for %s", endpoint, proof)}, nil
 }
 
-// clientCredentials returns the client's id and secret, each from its own setting since Kafka 4.1, or else from the login's options.
-func (s *Settings) clientCredentials(l *LoginModule) (OAuthCredentials, error) {
+// clientCredentials returns what identifies the client in one request. Id and secret have their own settings since Kafka 4.1, and
+// else are the login's options.
+func (s *Settings) clientCredentials(decode Decoder) (OAuthCredentials, error) {
+	l, err := s.oauthBearerLogin()
+	if err != nil {
+		return OAuthCredentials{}, err
+	}
+	id := cmp.Or(s.text(clientID), l.Option("clientId"))
+
+	if s.usesAssertion() {
+		proof := ProofClientAssertion
+		if s.text(Retriever) == JWTBearerRetriever {
+			proof = ProofGrantAssertion
+		}
+		assertion, err := s.newAssertion(decode)
+		return OAuthCredentials{ID: id, Secret: assertion, Proof: proof}, err
+	}
+
 	password, err := s.currentValue(clientSecret)
 	if err != nil {
 		return OAuthCredentials{}, err
 	}
-	id, password := cmp.Or(s.text(clientID), l.Option("clientId")), cmp.Or(password, l.Option("clientSecret"))
-	if strings.TrimSpace(id) == "" || strings.TrimSpace(password) == "" {
+	password = strings.TrimSpace(cmp.Or(password, l.Option("clientSecret")))
+	switch {
+	case password == "" && s.has(assertionKeyFile):
+		return OAuthCredentials{}, &settingError{ConfigProblem{Name: assertionClaim + "iss", Value: "not set",
+			Want: "the issuer of assertions, which is usually the client's id, because " + assertionKeyFile + " is set"}}
+	case password == "" || strings.TrimSpace(id) == "":
 		return OAuthCredentials{}, errors.New(`clientId="…" and clientSecret="…" in the login, or the two sasl.oauthbearer.client.credentials.*`)
 	}
 	return OAuthCredentials{ID: id, Secret: NewSecret(password)}, nil

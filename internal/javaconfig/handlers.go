@@ -26,7 +26,7 @@ func LoginHandlerHint(class string) string {
 	case strimziHandler:
 		return "Java classes cannot run here; Strimzi's oauth.* options are read without it"
 	case amazonHandler:
-		return "Java classes cannot run here; the mechanism AWS_MSK_IAM is used instead, with the same access keys"
+		return "Java classes cannot run here; the mechanism AWS_MSK_IAM is used instead, with the same identity"
 	case googleHandler:
 		return "Java classes cannot run here; remove this setting, and log in with PLAIN, or with a token from " + tokenEndpoint
 	}
@@ -37,7 +37,7 @@ func LoginHandlerHint(class string) string {
 func (s *Settings) noEndpointError() error {
 	if s.text(LoginHandler) == googleHandler {
 		return &settingError{ConfigProblem{Name: LoginHandler, Value: "Google's GcpLoginCallbackHandler", Want: "sasl.mechanism=PLAIN instead, with the " +
-			"principal's e-mail address as the user and the output of `gcloud auth print-access-token` as the password; or Google's local auth " +
+			"principal's e-mail address as the user and the output of `gcloud auth print-access-token` as the password (--sasl-password-command); or Google's local auth " +
 			"server, with " + tokenEndpoint + `=http://localhost:14293 and clientId="admin" clientSecret="unused" in the login`}}
 	}
 	return &settingError{ConfigProblem{Name: tokenEndpoint, Value: "not set", Want: "the address of the identity provider's token endpoint, " +

@@ -22,8 +22,8 @@ func Login(mechanism, name, password string) sasl.Mechanism {
 	if f := checkPasswordLogin(spelled, mechanism, name, password); f != nil {
 		return &invalidMechanism{spelled, *f}
 	}
-	ask := func() (user, error) { return user{name: name, password: password}, nil }
-	return passwordMechanism(spelled, ask, func() string { return name })
+	ask := func(context.Context) (user, error) { return user{name: name, password: password}, nil }
+	return &principalMechanism{Mechanism: passwordMechanism(spelled, ask), principal: func() string { return name }}
 }
 
 // canonicalMechanism returns Kafka's name for a mechanism that may be spelled differently, such as scram_sha512 or sha512. It
@@ -86,21 +86,21 @@ func (f *invalidMechanism) Authenticate(context.Context, string) (sasl.Session, 
 }
 
 // passwordMechanism returns the mechanism. It calls getUser for the user at each authentication.
-func passwordMechanism(mechanism string, getUser func() (user, error), principal func() string) sasl.Mechanism {
+func passwordMechanism(mechanism string, getUser func(context.Context) (user, error)) sasl.Mechanism {
 	if mechanism == "PLAIN" {
-		return &principalMechanism{plain.Plain(func(context.Context) (plain.Auth, error) {
-			u, err := getUser()
+		return plain.Plain(func(ctx context.Context) (plain.Auth, error) {
+			u, err := getUser(ctx)
 			return plain.Auth{User: u.name, Pass: u.password}, err
-		}), principal}
+		})
 	}
-	auth := func(context.Context) (scram.Auth, error) {
-		u, err := getUser()
+	auth := func(ctx context.Context) (scram.Auth, error) {
+		u, err := getUser(ctx)
 		return scram.Auth{User: u.name, Pass: u.password, IsToken: u.token}, err
 	}
 	if mechanism == "SCRAM-SHA-256" {
-		return &principalMechanism{scram.Sha256(auth), principal}
+		return scram.Sha256(auth)
 	}
-	return &principalMechanism{scram.Sha512(auth), principal}
+	return scram.Sha512(auth)
 }
 
 // HasLogin reports whether the settings have a login: in sasl.jaas.config, or in librdkafka's sasl.username and sasl.password.

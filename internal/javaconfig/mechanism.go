@@ -1,6 +1,7 @@
 package javaconfig
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/url"
@@ -54,7 +55,7 @@ func (r *resolver) resolveSASL() {
 		return
 	}
 	r.conn.SASL = mechanism
-	if mechanism.Name() == "OAUTHBEARER" {
+	if mechanism.Name() == "OAUTHBEARER" && r.Settings.program() == nil {
 		r.checkCleartextEndpoint()
 	}
 }
@@ -65,7 +66,7 @@ func (r *resolver) checkCleartextEndpoint() {
 	switch {
 	case err != nil || endpoint.Scheme != "http" || isLoopback(endpoint.Hostname()):
 	case r.Cleartext:
-		r.addNote(tokenEndpoint, "the client secret is sent over http, so anyone on the network can read it")
+		r.addNote(tokenEndpoint, "the client secret or the assertion is sent over http, so anyone on the network can read it")
 	default:
 		r.addProblem("", tokenEndpoint, "an http address", "an https address, because a secret is sent to it; "+
 			"or omnibus.allow.cleartext.secrets=true if the network is trusted")
@@ -93,9 +94,13 @@ func (r *resolver) checkLibrdkafkaLogin(mechanism string) bool {
 	return true
 }
 
-// needsNoJAAS reports whether other settings replace the login of a mechanism, as Kafka 4.1 allows for OAuth.
+// needsNoJAAS reports whether a mechanism works without a login. For OAuth, Kafka 4.1 allows other settings in its place.
 func needsNoJAAS(s *Settings, name string) bool {
-	return name == "OAUTHBEARER" && (s.has(clientID) || strings.HasPrefix(s.text(tokenEndpoint), "file:"))
+	if name != "OAUTHBEARER" {
+		return name == "AWS_MSK_IAM"
+	}
+	tokenIsGiven := s.program() != nil || strings.HasPrefix(s.text(tokenEndpoint), "file:")
+	return tokenIsGiven || s.has(clientID) || s.usesAssertion() || s.has(assertionKeyFile)
 }
 
 // mechanismHint returns a hint about the mechanism that the login is for.
@@ -186,15 +191,15 @@ func (s *Settings) newMechanism(name string, decode Decoder) (sasl.Mechanism, er
 	}
 	switch name {
 	case "PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512":
-		known, err := userFromLogin(first)
-		if err != nil {
-			return nil, err
-		}
-		return passwordMechanism(name, s.currentUser, known.principal), nil
+		return s.userMechanism(name, first)
 	case "OAUTHBEARER":
-		if s.text(LoginHandler) != amazonHandler || s.has(tokenEndpoint) {
+		if s.text(LoginHandler) != amazonHandler || s.has(tokenEndpoint) || s.program() != nil {
 			return s.oauthBearerMechanism(decode)
 		}
+	}
+
+	if s.helpers.Amazon != nil {
+		return s.helpers.Amazon(s.parseLogin)
 	}
 	credentials, err := awsCredentials(first)
 	if err != nil {
@@ -203,9 +208,24 @@ func (s *Settings) newMechanism(name string, decode Decoder) (sasl.Mechanism, er
 	return aws.ManagedStreamingIAM(credentials), nil
 }
 
-// principalMechanism is a mechanism that knows the name of its user. Package broker uses the name in errors.
+// userMechanism returns the mechanism for the user in the login.
+func (s *Settings) userMechanism(name string, first *LoginModule) (sasl.Mechanism, error) {
+	known, err := s.userFromLogin(first)
+	if err != nil {
+		return nil, err
+	}
+
+	mechanism := &principalMechanism{Mechanism: passwordMechanism(name, s.currentUser), principal: known.principal}
+	if s.program() != nil {
+		mechanism.secretSource = s.programSource()
+	}
+	return mechanism, nil
+}
+
+// principalMechanism is a mechanism that knows the name of its user, and the source of its secret. Package broker uses the name in errors.
 type principalMechanism struct {
 	sasl.Mechanism
+	secretSource
 	principal func() string
 }
 
@@ -238,18 +258,27 @@ func (u user) principal() string {
 	return u.name
 }
 
-// currentUser returns the user in the login.
-func (s *Settings) currentUser() (user, error) {
+// currentUser returns the user in the login, with the program's password if there is a program.
+func (s *Settings) currentUser(ctx context.Context) (user, error) {
 	l, err := s.parseLogin()
 	if err != nil {
 		return user{}, fmt.Errorf("%s: %w", login, err)
 	}
-	return userFromLogin(l)
+	u, err := s.userFromLogin(l)
+	if err != nil || s.program() == nil {
+		return u, err
+	}
+
+	password, err := s.program().Get(ctx)
+	u.password = password.Reveal()
+	return u, err
 }
 
-func userFromLogin(l *LoginModule) (user, error) {
+func (s *Settings) userFromLogin(l *LoginModule) (user, error) {
 	u := user{name: l.Option("username"), password: l.Option("password"), token: strings.EqualFold(l.Option("tokenauth"), "true")}
 	switch {
+	case u.name != "" && s.program() != nil:
+		return u, nil
 	case l.Module == "" && u.name == "":
 		return u, &settingError{ConfigProblem{Name: userName, Value: "not set", Want: "the user name, because " + userPassword + " is set"}}
 	case l.Module == "" && u.password == "":

@@ -11,33 +11,51 @@ import (
 	"net/url"
 	"strings"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/credential"
 )
 
-// A TokenSource requests access tokens from an identity provider, for a client with an id and a secret. It uses OAuth's client
-// credentials grant, like Kafka (KIP-768).
+// A TokenSource requests access tokens from an identity provider, like Kafka (KIP-768, KIP-1139). The client proves who it is in
+// one of three ways:
 //
-//	POST endpoint                               200 {"access_token": "…", "expires_in": 3600}
-//	Authorization: Basic id:secret        ->    400 {"error": "invalid_client", "error_description": "…"}
-//	grant_type=client_credentials&scope=…
+//	Authorization: Basic id:secret        grant_type=client_credentials
+//	                                      grant_type=client_credentials&client_assertion=JWT&client_id=…
+//	                                      grant_type=urn:ietf:params:oauth:grant-type:jwt-bearer&assertion=JWT
+//
+//	200 {"access_token": "…", "expires_in": 3600}
+//	400 {"error": "invalid_client", "error_description": "…"}
 //
 // As in Kafka, the status 201 is accepted like 200, and spaces around id, secret, scope and token are removed, because they
 // come from files.
-//
-// A token is used for refreshWindowFactor of its lifetime. After that, the next caller requests a new one; nothing runs in the
-// background. Only one request is sent at a time, and other callers wait for it. So a hundred connections need one token.
 
 const (
-	// refreshWindowFactor is the default of Java's sasl.login.refresh.window.factor.
-	refreshWindowFactor = 0.8
+	// JWTBearerGrant is the grant whose proof is an assertion (RFC 7523, section 2.1).
+	JWTBearerGrant = "urn:ietf:params:oauth:grant-type:jwt-bearer"
+	// clientAssertionType marks an assertion in place of the client's secret (RFC 7523, section 2.2).
+	clientAssertionType = "urn:ietf:params:oauth:client-assertion-type:jwt-bearer"
 	// responseBytesMax bounds the size of a response. A token with many claims has a few KiB.
 	responseBytesMax = 1 << 20
 )
 
-// OAuthCredentials are the client's id and secret at the identity provider.
+// OAuthCredentials identify the client at the identity provider.
 type OAuthCredentials struct {
-	ID     string
+	// ID is the client's id. It may be empty with an assertion.
+	ID string
+	// Secret is the client's secret, or an assertion.
 	Secret Secret
+	// Proof says what Secret is.
+	Proof OAuthProof
 }
+
+// OAuthProof is a way in which a client proves who it is.
+type OAuthProof uint8
+
+// The proofs.
+const (
+	ProofSecret          OAuthProof = iota // the client's secret
+	ProofClientAssertion                   // an assertion in place of the secret
+	ProofGrantAssertion                    // an assertion as the grant
+)
 
 // OAuthConfig configures a TokenSource.
 type OAuthConfig struct {
@@ -56,15 +74,7 @@ type OAuthConfig struct {
 // TokenSource provides tokens. It is safe for concurrent use.
 type TokenSource struct {
 	config OAuthConfig
-	// fetchLock is held while the provider is asked, and guards token. It is a channel, not a mutex, because waiting must end with a
-	// context.
-	fetchLock chan struct{}
-	token     token
-}
-
-type token struct {
-	text      Secret
-	refreshAt time.Time // end of the time in which the token is used
+	tokens *credential.Cache[Secret]
 }
 
 // NewTokenSource returns a TokenSource without a token.
@@ -72,31 +82,53 @@ func NewTokenSource(config OAuthConfig) *TokenSource {
 	client := *config.Client
 	client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	config.Client = &client
-	return &TokenSource{config: config, fetchLock: make(chan struct{}, 1)}
+
+	s := &TokenSource{config: config}
+	s.tokens = credential.NewCache(s.fetchToken)
+	return s
 }
 
-// Token returns a token that remains valid for a while. If there is none, it requests one from the provider, until ctx ends.
-// The error is an *OAuthRejectedError if the provider rejects the client.
+// Token returns a valid token. If it is due, it requests one from the provider, until ctx ends. The error is an
+// *OAuthRejectedError if the provider rejects the client.
 func (s *TokenSource) Token(ctx context.Context) (Secret, error) {
-	select {
-	case s.fetchLock <- struct{}{}:
-		defer func() { <-s.fetchLock }()
-	case <-ctx.Done():
-		return Secret{}, fmt.Errorf("no token yet from %s: %w", s.config.Endpoint, context.Cause(ctx))
-	}
-	if time.Now().Before(s.token.refreshAt) {
-		return s.token.text, nil
-	}
-	got, err := s.fetchToken(ctx)
+	token, err := s.tokens.Get(ctx)
 	if err != nil {
 		return Secret{}, fmt.Errorf("no token from %s: %w", s.config.Endpoint, err)
 	}
-	s.token = got
-	return got.text, nil
+	return token, nil
 }
 
 // fetchToken sends one request.
-func (s *TokenSource) fetchToken(ctx context.Context) (token, error) {
+func (s *TokenSource) fetchToken(ctx context.Context) (token Secret, expires time.Time, err error) {
+	credentials, err := s.config.Credentials()
+	if err != nil {
+		return token, expires, err
+	}
+	request, err := s.newRequest(ctx, credentials)
+	if err != nil {
+		return token, expires, err
+	}
+
+	response, err := s.config.Client.Do(request)
+	if err != nil {
+		return token, expires, errors.Unwrap(err) // without the method and the address, which the caller adds
+	}
+	defer response.Body.Close()
+	body, err := io.ReadAll(io.LimitReader(response.Body, responseBytesMax))
+	if err != nil {
+		return token, expires, err
+	}
+
+	token, expires, err = parseTokenResponse(response.StatusCode, body)
+	if rejected, ok := errors.AsType[*OAuthRejectedError](err); ok {
+		rejected.proof = credentials.Proof
+		rejected.Description = strings.ReplaceAll(rejected.Description, credentials.Secret.Reveal(), "[hidden]") // providers may quote it
+	}
+	return token, expires, err
+}
+
+// newRequest returns the request for a token.
+func (s *TokenSource) newRequest(ctx context.Context, credentials OAuthCredentials) (*http.Request, error) {
 	form := url.Values{"grant_type": {"client_credentials"}}
 	if scope := strings.TrimSpace(s.config.Scope); scope != "" {
 		form.Set("scope", scope)
@@ -104,31 +136,32 @@ func (s *TokenSource) fetchToken(ctx context.Context) (token, error) {
 	if s.config.Audience != "" {
 		form.Set("audience", s.config.Audience)
 	}
+
+	header := http.Header{"Content-Type": {"application/x-www-form-urlencoded"}, "Accept": {"application/json"}}
+	id, secret := strings.TrimSpace(credentials.ID), strings.TrimSpace(credentials.Secret.Reveal())
+	switch credentials.Proof {
+	case ProofSecret:
+		if s.config.URLEncode {
+			id, secret = url.QueryEscape(id), url.QueryEscape(secret)
+		}
+		header.Set("Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte(id+":"+secret)))
+	case ProofClientAssertion:
+		form.Set("client_assertion_type", clientAssertionType)
+		form.Set("client_assertion", secret)
+		if id != "" {
+			form.Set("client_id", id)
+		}
+	case ProofGrantAssertion:
+		form.Set("grant_type", JWTBearerGrant)
+		form.Set("assertion", secret)
+	}
+
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, s.config.Endpoint, strings.NewReader(form.Encode()))
 	if err != nil {
-		return token{}, err
+		return nil, err
 	}
-	credentials, err := s.config.Credentials()
-	if err != nil {
-		return token{}, err
-	}
-	id, password := strings.TrimSpace(credentials.ID), strings.TrimSpace(credentials.Secret.Reveal())
-	if s.config.URLEncode {
-		id, password = url.QueryEscape(id), url.QueryEscape(password)
-	}
-	request.Header.Set("Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte(id+":"+password)))
-	request.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	request.Header.Set("Accept", "application/json")
-	response, err := s.config.Client.Do(request)
-	if err != nil {
-		return token{}, errors.Unwrap(err) // without the method and the address, which the caller adds
-	}
-	defer response.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(response.Body, responseBytesMax))
-	if err != nil {
-		return token{}, err
-	}
-	return parseTokenResponse(response.StatusCode, body)
+	request.Header = header
+	return request, nil
 }
 
 // tokenResponse is the JSON of a provider's response, with a token or an error.
@@ -139,44 +172,34 @@ type tokenResponse struct {
 	Description string      `json:"error_description"`
 }
 
-func parseTokenResponse(status int, body []byte) (token, error) {
+func parseTokenResponse(status int, body []byte) (token Secret, expires time.Time, err error) {
 	var resp tokenResponse
 	good := status == http.StatusOK || status == http.StatusCreated
 	if err := json.Unmarshal(body, &resp); err != nil && good {
-		return token{}, errors.New("the response is not JSON with an access_token: is this the token endpoint?")
+		return token, expires, errors.New("the response is not JSON with an access_token: is this the token endpoint?")
 	}
 	resp.AccessToken = strings.TrimSpace(resp.AccessToken)
 	switch {
 	case good && resp.AccessToken != "":
-		life := tokenLifetime(resp, time.Now())
-		return token{NewSecret(resp.AccessToken), time.Now().Add(time.Duration(refreshWindowFactor * float64(life)))}, nil
+		return NewSecret(resp.AccessToken), tokenExpiry(resp, time.Now()), nil
 	case good:
-		return token{}, errors.New("the response has no access_token: is this the token endpoint?")
+		return token, expires, errors.New("the response has no access_token: is this the token endpoint?")
 	case status/100 == 4 && status != http.StatusRequestTimeout && status != http.StatusTooManyRequests:
-		return token{}, &OAuthRejectedError{Status: status, Code: resp.Error, Description: resp.Description}
+		return token, expires, &OAuthRejectedError{Status: status, Code: resp.Error, Description: resp.Description}
 	}
-	return token{}, fmt.Errorf("the identity provider returned %d %s", status, http.StatusText(status))
+	return token, expires, fmt.Errorf("the identity provider returned %d %s", status, http.StatusText(status))
 }
 
-// tokenLifetime returns the lifetime of a token, from the response or, if it is a JWT, from the token itself. It returns 0 if neither
+// tokenExpiry returns the expiry of a token, from the response or, if it is a JWT, from the token itself. It returns now if neither
 // has it. Then the token is used only once.
-func tokenLifetime(resp tokenResponse, now time.Time) time.Duration {
+func tokenExpiry(resp tokenResponse, now time.Time) time.Time {
 	if seconds, err := resp.ExpiresIn.Float64(); err == nil && seconds > 0 {
-		return time.Duration(min(seconds, 365*24*3600) * float64(time.Second))
+		return now.Add(time.Duration(min(seconds, 365*24*3600) * float64(time.Second)))
 	}
-	parts := strings.Split(resp.AccessToken, ".")
-	if len(parts) != 3 {
-		return 0
+	if expires := credential.ReadClaims(resp.AccessToken).Expires; !expires.IsZero() {
+		return expires
 	}
-	var claims struct {
-		Exp float64 `json:"exp"`
-	}
-	payload, err := base64.RawURLEncoding.DecodeString(strings.TrimRight(parts[1], "="))
-	if err != nil || json.Unmarshal(payload, &claims) != nil || claims.Exp <= 0 {
-		return 0
-	}
-	left := time.Unix(int64(min(claims.Exp, 1<<40)), 0).Sub(now)
-	return min(max(left, 0), 365*24*time.Hour)
+	return now
 }
 
 // OAuthRejectedError means that the identity provider rejected the request for a token.
@@ -185,6 +208,8 @@ type OAuthRejectedError struct {
 	Status int
 	// Code and Description are the provider's error code and message. They may be empty.
 	Code, Description string
+
+	proof OAuthProof
 }
 
 // Error returns a text with the status, the provider's message and what to do.
@@ -196,6 +221,9 @@ func (e *OAuthRejectedError) Error() string {
 			text += fmt.Sprintf(": %.200q", e.Description)
 		}
 		text += ")"
+	}
+	if e.proof != ProofSecret {
+		return text + "; check the scope, and that the provider trusts the assertion's issuer, subject, audience and key"
 	}
 	return text + "; check the client id, its secret and the scope"
 }

@@ -12,7 +12,10 @@ import (
 
 // Settings are the values of Java's security.protocol, ssl.* and sasl.*, by name. Settings are immutable: With returns a copy.
 // A nil pointer has no settings.
-type Settings struct{ values map[string]settingValue }
+type Settings struct {
+	values  map[string]settingValue
+	helpers Helpers
+}
 
 // settingValue is the value of a setting.
 type settingValue struct {
@@ -59,6 +62,7 @@ func (s *Settings) clone() *Settings {
 	next := &Settings{values: make(map[string]settingValue)}
 	if s != nil {
 		maps.Copy(next.values, s.values)
+		next.helpers = s.helpers
 	}
 	return next
 }
@@ -144,6 +148,10 @@ var checks = map[string]func(text string) error{
 	"sasl.login.read.timeout.ms":        checkMillis,
 	"sasl.oauthbearer.header.urlencode": oneOf("true", "false"),
 	tokenEndpoint:                       checkEndpoint,
+	assertionAlgorithm:                  oneOf("RS256", "ES256"),
+	assertionClaim + "exp.seconds":      secondsUpTo(86400),
+	assertionClaim + "nbf.seconds":      secondsUpTo(3600),
+	assertionClaim + "jti.include":      oneOf("true", "false"),
 }
 
 // oneOf returns a check for one of the words. It ignores case, as Java does.
@@ -172,6 +180,16 @@ func checkMillis(text string) error {
 		return errors.New("a whole number of milliseconds, 0 or more")
 	}
 	return nil
+}
+
+// secondsUpTo returns a check for a number of seconds.
+func secondsUpTo(most int) func(string) error {
+	return func(text string) error {
+		if n, err := strconv.Atoi(text); err != nil || n < 0 || n > most {
+			return fmt.Errorf("a whole number of seconds from 0 to %d", most)
+		}
+		return nil
+	}
 }
 
 // checkEndpoint checks the form of an address. Resolve decides whether http is allowed.

@@ -185,7 +185,7 @@ func (s *Settings) loadTrustStore(decode Decoder, source *tlsSource) (name strin
 func (s *Settings) loadKeyStore(decode Decoder, source *tlsSource) (name string, err error) {
 	parse := func(data []byte) ([]tls.Certificate, error) {
 		keys, _, err := s.decodeKeyStore(decode, data, "ssl.keystore.password", "ssl.key.password")
-		if err == nil && len(keys) == 0 {
+		if err == nil && (len(keys) == 0 || len(keys[0].Certificate) == 0) {
 			err = errors.New("a private key with its certificate, but found none")
 		}
 		return keys, err

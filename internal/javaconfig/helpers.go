@@ -1,0 +1,59 @@
+package javaconfig
+
+import (
+	"context"
+
+	"github.com/twmb/franz-go/pkg/sasl"
+
+	"github.com/omnibus-kafka/omnibus/internal/credential"
+)
+
+// Helpers are the sources of credentials that only the command has. No setting leads to them.
+type Helpers struct {
+	// Program has the passwords or tokens that a program prints. They replace those of the settings. It may be nil.
+	Program *credential.Cache[Secret]
+	// Amazon returns the mechanism AWS_MSK_IAM, with Amazon's SDK. The text of its error describes a correct login. It may be nil.
+	Amazon func(login LoginFunc) (sasl.Mechanism, error)
+}
+
+// LoginFunc returns sasl.jaas.config, with the current values of what it refers to.
+type LoginFunc func() (*LoginModule, error)
+
+// SetHelpers gives helpers to an *omnibus.Config. The root package sets it. The parameter has no type here, because the root imports
+// this package.
+var SetHelpers func(config any, h Helpers)
+
+// WithHelpers returns s with the helpers.
+func (s *Settings) WithHelpers(h Helpers) *Settings {
+	next := s.clone()
+	next.helpers = h
+	return next
+}
+
+// program returns Helpers.Program.
+func (s *Settings) program() *credential.Cache[Secret] {
+	if s == nil {
+		return nil
+	}
+	return s.helpers.Program
+}
+
+// secretSource is where a mechanism gets its password or token.
+type secretSource struct {
+	get func(context.Context) (Secret, error)
+	// reject drops a secret that is kept between logins. It is nil if none is kept.
+	reject func() (renews bool)
+	// origin describes the source for doctor. It is empty for a secret in the settings.
+	origin string
+}
+
+// programSource returns Helpers.Program as a source.
+func (s *Settings) programSource() secretSource {
+	return secretSource{get: s.program().Get, reject: s.program().Reject, origin: "the secret is from a program"}
+}
+
+// Reject is called when a broker has rejected the login: see broker.RejectCredentials.
+func (s secretSource) Reject() (renews bool) { return s.reject != nil && s.reject() }
+
+// Origin describes where the secret is from, or returns "".
+func (s secretSource) Origin(context.Context) string { return s.origin }
