@@ -73,7 +73,9 @@ Exit codes: 0 shown, 1 invalid configuration.`,
 // Run prints the configuration. The error carries the exit code.
 func Run(f *cli.Factory, o *Options) error {
 	sources, err := o.Connect.Sources(f.Getenv)
-	report := buildReport(sources, o.Connect.Embedded)
+	var config omnibus.Config
+	o.Connect.AddLogins(&config, f.Getenv)
+	report := buildReport(config, sources, o.Connect.Embedded)
 	for _, note := range slices.Concat(sources.Notes, report.notes) {
 		f.Logger().Warn(note)
 	}

@@ -9,8 +9,6 @@ import (
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
-	"github.com/omnibus-kafka/omnibus/kerberos"
-	"github.com/omnibus-kafka/omnibus/keystore"
 )
 
 const (
@@ -64,11 +62,10 @@ type configReport struct {
 	err   error
 }
 
-// buildReport applies the settings in their order and finds the origin of each value. A wrong setting is reported and has no
+// buildReport applies the settings to config in their order and finds the origin of each value. A wrong setting is reported and has no
 // other effect.
-func buildReport(sources *connect.Sources, embedded bool) *configReport {
+func buildReport(config omnibus.Config, sources *connect.Sources, embedded bool) *configReport {
 	r := &configReport{}
-	config := omnibus.Config{KeyStore: keystore.Decode, Kerberos: kerberos.Login} // the same as in every command
 	var errs []error
 	said := make(map[string][]connect.Setting)
 	for _, s := range sources.Settings {

@@ -24,12 +24,11 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/awsiam"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/embedded"
 	"github.com/omnibus-kafka/omnibus/internal/clientconfig"
 	"github.com/omnibus-kafka/omnibus/internal/javaconfig"
-	"github.com/omnibus-kafka/omnibus/kerberos"
-	"github.com/omnibus-kafka/omnibus/keystore"
 )
 
 const (
@@ -73,8 +72,9 @@ type Flags struct {
 	// Keyless reports whether no record's partition depends on a key. It has no flag.
 	Keyless bool
 
-	flags *pflag.FlagSet // nil if the command has not called AddTo
-	file  *configFile    // kept after reading, because a pipe cannot be read again
+	flags  *pflag.FlagSet   // nil if the command has not called AddTo
+	file   *configFile      // kept after reading, because a pipe cannot be read again
+	amazon *awsiam.Identity // nil until a login needs it
 }
 
 // AddTo registers the flags with a command. It also accepts the names that Kafka's own tools have for --brokers.
@@ -149,7 +149,8 @@ func (f *Flags) Open(ctx context.Context, factory *cli.Factory, overrides ...Set
 	if f.Data != "" && !f.Embedded {
 		return nil, cli.UsageError(errors.New("--data is the directory of the embedded broker: add --embedded"))
 	}
-	config.Logger, config.KeyStore, config.Kerberos = factory.Logger(), keystore.Decode, kerberos.Login
+	config.Logger = factory.Logger()
+	f.AddLogins(&config, factory.Getenv)
 	target := &Target{Config: config, Notes: notes, Cluster: strings.Join(config.Brokers, ",")}
 	if f.Embedded {
 		if err := target.startEmbedded(ctx, f.Data, factory); err != nil {
@@ -264,7 +265,7 @@ func EnvVar(setting string) string {
 
 // ReadsVariable reports whether this package reads an environment variable itself, in its own order of precedence.
 func ReadsVariable(name string) bool {
-	own := []string{brokersVariable, configVariable, dialectVariable, userVariable, passwordVariable, tlsVariable, caVariable, keyStoreVariable}
+	own := []string{brokersVariable, configVariable, dialectVariable, userVariable, passwordVariable, commandVariable, tlsVariable, caVariable, keyStoreVariable}
 	return slices.Contains(own, name) ||
 		slices.ContainsFunc((omnibus.Config{}).Properties(), func(p omnibus.Property) bool { return EnvVar(p.Name) == name })
 }

@@ -19,6 +19,9 @@ const (
 	keyStoreVariable = variablePrefix + "TLS_KEYSTORE"
 	userVariable     = variablePrefix + "SASL_USERNAME"
 	passwordVariable = variablePrefix + "SASL_PASSWORD"
+	commandVariable  = variablePrefix + "SASL_PASSWORD_COMMAND"
+
+	commandFlag = "--sasl-password-command"
 
 	caSetting        = "ssl.truststore.location"
 	keyStoreSetting  = "ssl.keystore.location"
@@ -35,6 +38,8 @@ type Login struct {
 	CA, KeyStore string
 	// User and Mechanism are --sasl-username and --sasl-mechanism.
 	User, Mechanism string
+	// Command is --sasl-password-command.
+	Command string
 
 	password string      // only to reject it
 	tlsFlag  *pflag.Flag // nil if the command has no --tls
@@ -46,7 +51,9 @@ func (l *Login) addTo(flags *pflag.FlagSet) {
 	flags.StringVar(&l.CA, "tls-ca", "", "trust the certificates in this `file` instead of the system's; implies --tls")
 	flags.StringVar(&l.KeyStore, "tls-keystore", "", "this client's certificate and key: a `file`, or cert.pem,key.pem; implies --tls")
 	flags.StringVar(&l.User, "sasl-username", "", "log in as this `user` (or "+userVariable+"), with the password in "+passwordVariable)
-	flags.StringVar(&l.Mechanism, "sasl-mechanism", "", "SASL `mechanism`: PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512")
+	flags.StringVar(&l.Mechanism, "sasl-mechanism", "", "SASL `mechanism`: PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or AWS_MSK_IAM")
+	flags.StringVar(&l.Command, "sasl-password-command", "", "get the password or token from this shell `command`, again when it expires or "+
+		"is rejected (or "+commandVariable+")")
 	flags.StringVar(&l.password, "sasl-password", "", "")
 	flags.Lookup("sasl-password").Hidden = true
 }
@@ -76,28 +83,60 @@ func (l *Login) settings(getenv func(string) string, earlier []Setting, embedded
 	}
 	mechanism := strings.ToUpper(cmp.Or(current(mechanismSetting), current("sasl.mechanisms")))
 	hasLogin := current(loginSetting) != "" || current("sasl.username") != ""
+	command, commandOrigin := l.command(getenv, embedded)
+	if command != "" {
+		if err := checkCommandUse(commandOrigin, mechanism, user != "" || hasLogin); err != nil {
+			return nil, nil, err
+		}
+	}
 	switch {
 	case user == "" && !hasLogin && !embedded && getenv(passwordVariable) != "":
 		notes = append(notes, passwordVariable+" has no effect without --sasl-username or "+userVariable)
 	case user == "":
 	case l.User == "" && hasLogin: // which may take its values from these variables
 		user, notes = "", append(notes, userVariable+" does not override the login in the settings; --sasl-username does")
-	case getenv(passwordVariable) == "":
-		return nil, nil, fmt.Errorf("%s needs a password: put it in the variable %s", origin, passwordVariable)
+	case getenv(passwordVariable) == "" && command == "":
+		return nil, nil, fmt.Errorf("%s needs a password: put it in the variable %s, or use %s", origin, passwordVariable, commandFlag)
 	case mechanism != "PLAIN" && !strings.HasPrefix(mechanism, "SCRAM-"):
 		return nil, nil, fmt.Errorf("%s needs the brokers' SASL mechanism: add --sasl-mechanism PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512", origin)
 	default:
-		set(loginSetting, clientconfig.PasswordLogin(mechanism, user, getenv(passwordVariable)), origin+" and "+passwordVariable)
+		set(loginSetting, clientconfig.PasswordLogin(mechanism, user, getenv(passwordVariable)), origin+" and "+cmp.Or(commandOrigin, passwordVariable))
 		if current("sasl.username") != "" { // librdkafka's names in a file of Java
 			made = append(made, Setting{Name: "sasl.username", Origin: origin}, Setting{Name: "sasl.password", Origin: origin})
 		}
 	}
-	protocol, err := securityProtocol(strings.ToUpper(current(protocolSetting)), mechanism, user != "" || l.Mechanism != "", tlsOrigin != "")
+	logsIn := user != "" || l.Mechanism != "" || command != ""
+	protocol, err := securityProtocol(strings.ToUpper(current(protocolSetting)), mechanism, logsIn, tlsOrigin != "")
 	if user == "" {
-		origin = "--sasl-mechanism"
+		origin = cmp.Or(commandOrigin, "--sasl-mechanism")
 	}
 	set(protocolSetting, protocol, cmp.Or(tlsOrigin, origin))
 	return made, notes, err
+}
+
+// command returns the shell command that prints the secret, and the flag or variable that has it. Both are empty if there is none.
+// It is no setting, so that a file cannot have it.
+func (l *Login) command(getenv func(string) string, embedded bool) (command, origin string) {
+	switch {
+	case l.Command != "":
+		return l.Command, commandFlag
+	case getenv(commandVariable) != "" && !embedded:
+		return getenv(commandVariable), commandVariable
+	}
+	return "", ""
+}
+
+// checkCommandUse returns an error unless the login can use a secret from a program.
+func checkCommandUse(origin, mechanism string, hasUser bool) error {
+	switch {
+	case mechanism == "OAUTHBEARER":
+		return nil
+	case mechanism != "PLAIN" && !strings.HasPrefix(mechanism, "SCRAM-"):
+		return fmt.Errorf("%s needs a mechanism with a password or a token: add --sasl-mechanism PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER", origin)
+	case !hasUser:
+		return fmt.Errorf("%s needs a user for %s: add --sasl-username", origin, mechanism)
+	}
+	return nil
 }
 
 // tlsOrigin returns the flag or the variable that asks for TLS, or "" if none does.

@@ -35,7 +35,7 @@ func shapes() []shape {
 		{file: "confluent-cloud.librdkafka.config", login: "\x00APIKEY\x00" + shapeSecret + `\="`, notes: []string{"session.timeout.ms: it is a setting of a consumer"},
 			settings: []string{sasl, "sasl.mechanism=PLAIN", "enable.idempotence=true", "client.id=ccloud-go-client"}},
 		{file: "msk-iam.properties", settings: []string{sasl, "sasl.mechanism=AWS_MSK_IAM"}, notes: []string{"sasl.client.callback.handler.class"}},
-		{file: "msk-iam-role.properties", mistakes: []string{"awsRoleArn", "Amazon's SDK"}},
+		{file: "msk-iam-role.properties", settings: []string{sasl, "sasl.mechanism=AWS_MSK_IAM"}, notes: []string{"sasl.client.callback.handler.class"}},
 		{file: "msk-scram.properties", settings: []string{sasl, "sasl.mechanism=SCRAM-SHA-512"}, login: "n=alice"}, // brokers given by a flag
 		{file: "aiven-mtls.properties", settings: []string{tls, "ssl.keystore.password=[hidden]", "ssl.keystore.type=PKCS12"}, notes: []string{"ssl.protocol"}},
 		{file: "aiven-kcat.conf", settings: []string{tls, "ssl.keystore.location=@DIR@/client.crt,@DIR@/client.key"}},

@@ -146,7 +146,7 @@ func causeWithoutAddresses(err error) string {
 // broker's version.
 func (e *checker) checkHandshake(ctx context.Context, address string) []Finding {
 	if _, err := e.connect(ctx, address); err != nil {
-		if finding, ok := e.authFinding(address, err); ok {
+		if finding, ok := e.authFinding(ctx, address, err); ok {
 			return []Finding{finding}
 		}
 		return []Finding{e.diagnoseHandshake(ctx, address, err).asFailure("api", address)}
@@ -155,7 +155,8 @@ func (e *checker) checkHandshake(ctx context.Context, address string) []Finding 
 	if e.network.SASL == nil {
 		return findings
 	}
-	return append(findings, passedFinding("sasl", address, "%s is enabled, and the login%s works", e.network.SASL.Name(), e.loginUserText()))
+	return append(findings, passedFinding("sasl", address, "%s is enabled, and the login%s works%s",
+		e.network.SASL.Name(), e.loginUserText(), e.loginOriginText(ctx)))
 }
 
 // guessVersion returns a text with the broker's probable Kafka version, guessed from the supported requests. Brokers do not send

@@ -117,7 +117,7 @@ func expiryText(certificate *x509.Certificate, now time.Time) string {
 }
 
 // authFinding returns the finding for a connection that failed because of TLS or SASL. ok is false for all other errors.
-func (e *checker) authFinding(address string, err error) (finding Finding, told bool) {
+func (e *checker) authFinding(ctx context.Context, address string, err error) (finding Finding, told bool) {
 	failure, ok := errors.AsType[*broker.ConnectError](err)
 	if !ok {
 		return Finding{}, false
@@ -130,13 +130,13 @@ func (e *checker) authFinding(address string, err error) (finding Finding, told 
 		}
 		return what.asFailure("tls", address), true
 	case failure.Phase == broker.PhaseSASL:
-		return e.diagnoseLogin(failure).asFailure("sasl", address), true
+		return e.diagnoseLogin(ctx, failure).asFailure("sasl", address), true
 	}
 	return Finding{}, false
 }
 
 // diagnoseLogin returns the reason why the SASL login failed.
-func (e *checker) diagnoseLogin(failure *broker.ConnectError) diagnosis {
+func (e *checker) diagnoseLogin(ctx context.Context, failure *broker.ConnectError) diagnosis {
 	what := diagnosis{failure.Err.Error(), "check sasl.mechanism and sasl.jaas.config, and check the broker's log"}
 	refused, ok := errors.AsType[*broker.LoginError](failure)
 	if !ok {
@@ -146,10 +146,28 @@ func (e *checker) diagnoseLogin(failure *broker.ConnectError) diagnosis {
 	if what.text = cause; fix != "" {
 		what.fix = fix
 	}
-	if refused.Code == kerr.SaslAuthenticationFailed.Code {
-		what.text += e.rejectedUserText()
+	switch {
+	case refused.Code == kerr.SaslAuthenticationFailed.Code, refused.Code == 0 && refused.Fatal:
+		what.text += e.rejectedUserText() + e.loginOriginText(ctx)
+	case refused.Code == 0:
+		what.fix = "correct the source of the credentials: the broker has not seen them"
 	}
 	return what
+}
+
+// loginOriginText returns the end of a finding that says where the credentials are from, or "" if they are in the settings.
+func (e *checker) loginOriginText(ctx context.Context) string {
+	source, ok := e.network.SASL.(interface{ Origin(context.Context) string })
+	if !ok {
+		return ""
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, e.timeout)
+	defer cancel()
+	if origin := source.Origin(ctx); origin != "" {
+		return "; " + origin
+	}
+	return ""
 }
 
 // rejectedUserText returns the rejected user as text.

@@ -18,6 +18,7 @@ import (
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
 	"github.com/omnibus-kafka/omnibus/sqloutbox"
 )
 
@@ -33,22 +34,41 @@ type Database struct {
 	// URL is a URL or libpq's key=value pairs. Missing parts come from the environment, or MySQL's option file.
 	URL   string
 	Table string
+	// PasswordCommand is --database-password-command, and IAM is --database-iam.
+	PasswordCommand string
+	IAM             bool
+	// Connect holds the flags for the connection to the cluster. IAM uses the identity of its login.
+	Connect connect.Flags
 }
 
 func (d *Database) addFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&d.Table, "table", string(sqloutbox.DefaultTable), "`name` of the outbox table, optionally with its schema")
+	flags.StringVar(&d.PasswordCommand, "database-password-command", "", "get the database's password or token from this shell `command`, "+
+		"again when it expires or is rejected")
+	flags.BoolVar(&d.IAM, "database-iam", false, "log in to Amazon RDS with the identity of AWS_MSK_IAM, or else that of Amazon's SDK")
+}
+
+// addSubcommandFlags is addFlags for a command that needs no cluster.
+func (d *Database) addSubcommandFlags(flags *pflag.FlagSet) {
+	d.addFlags(flags)
+	flags.StringVar(&d.Connect.ConfigFile, "config", "", "the relay's settings `file`, if it names the role or the profile for --database-iam")
 }
 
 // open returns a handle for the database without connecting to it. Its errors do not contain the password.
-func (d *Database) open() (*sql.DB, error) {
+func (d *Database) open(f *cli.Factory) (*sql.DB, error) {
 	if err := sqloutbox.Table(d.Table).Validate(); err != nil {
 		return nil, cli.UsageError(err)
 	}
+	passwords, err := d.passwords(f)
+	if err != nil {
+		return nil, cli.UsageError(err)
+	}
+
 	open := openPostgres
 	if isMySQL(d.URL) {
 		open = openMySQL
 	}
-	db, err := open(d.URL)
+	db, err := open(d.URL, passwords)
 	if err != nil {
 		return nil, cli.UsageError(err)
 	}
@@ -91,6 +111,9 @@ func checkHandshake(ctx context.Context, db *sql.DB) error {
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
 	err := db.PingContext(ctx)
+	if errors.Is(err, errIAMNeedsTLS) {
+		return errIAMNeedsTLS
+	}
 	if failure, ok := errors.AsType[*pgconn.ConnectionError](err); ok {
 		return explainPostgresHandshake(failure)
 	}

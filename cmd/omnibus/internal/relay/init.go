@@ -62,7 +62,7 @@ Exit codes: 0 done, 1 wrong usage, 3 failed.`,
 	}
 	flags := cmd.Flags()
 	flags.SortFlags = false
-	o.addFlags(flags)
+	o.addSubcommandFlags(flags)
 	flags.BoolVar(&o.print, "print", false, "print the statements instead of running them")
 	flags.StringVar(&o.order, "order", "", "`order` of events: commit or insert (default as chosen before, or else commit in Postgres)")
 	flags.StringVar(&o.layout, "layout", layoutRecord, "`columns` of the outbox: record (topic, key, value, headers), "+
@@ -121,7 +121,7 @@ func (o *initOptions) run(ctx context.Context, f *cli.Factory) error {
 		return fatal(err)
 	}
 
-	db, err := o.open()
+	db, err := o.open(f)
 	if err != nil {
 		return err
 	}

@@ -33,17 +33,20 @@ func isMySQL(address string) bool {
 }
 
 // openMySQL returns a handle for a database without connecting to it.
-func openMySQL(address string) (*sql.DB, error) {
+func openMySQL(address string, passwords *passwordSource) (*sql.DB, error) {
 	if _, err := parseMySQLAddress(address); err != nil {
 		return nil, err
 	}
-	db := sql.OpenDB(mysqlConnector{address})
+	db := openDB(mysqlConnector{address, passwords}, passwords)
 	db.SetMaxIdleConns(4) // as many as a relay uses at a time
 	return db, nil
 }
 
 // mysqlConnector reads the option file and the certificates again for each connection, because they are renewed while a relay runs.
-type mysqlConnector struct{ address string }
+type mysqlConnector struct {
+	address   string
+	passwords *passwordSource // may be nil
+}
 
 // Driver implements driver.Connector.
 func (mysqlConnector) Driver() driver.Driver { return mysql.MySQLDriver{} }
@@ -54,11 +57,31 @@ func (c mysqlConnector) Connect(ctx context.Context) (driver.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := c.setPassword(ctx, config); err != nil {
+		return nil, err
+	}
 	connector, err := mysql.NewConnector(config)
 	if err != nil {
 		return nil, err
 	}
 	return boundedConnector{connector, config.Addr}.Connect(ctx)
+}
+
+// setPassword takes the password from c.passwords, if there is such a source.
+func (c mysqlConnector) setPassword(ctx context.Context, config *mysql.Config) (err error) {
+	if c.passwords == nil {
+		return nil
+	}
+
+	if c.passwords.iam {
+		if config.TLS == nil {
+			return errIAMNeedsTLS
+		}
+		config.AllowFallbackToPlaintext = false
+		config.AllowCleartextPasswords = true // RDS asks for the plugin mysql_clear_password
+	}
+	config.Passwd, err = c.passwords.get(ctx, config.Addr, config.User)
+	return err
 }
 
 // boundedConnector limits the time of the handshake. The driver limits only the dial, and waits for ever for a server that does

@@ -160,7 +160,7 @@ func TestOpenMySQL_ReadsThePasswordForEachConnection(t *testing.T) {
 		server := product.Start(t)
 		name, root := server.NewDatabase(t)
 		options := file(t, nil)
-		db, err := openMySQL(fmt.Sprintf("mysql://relay@%s/%s?defaults-file=%s", server.Addr(), name, options))
+		db, err := openMySQL(fmt.Sprintf("mysql://relay@%s/%s?defaults-file=%s", server.Addr(), name, options), nil)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -2,12 +2,14 @@ package relay
 
 import (
 	"context"
+	"crypto/tls"
 	"database/sql"
 	"errors"
 	"fmt"
 	"net"
 	"os"
 	"regexp"
+	"strconv"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
@@ -22,7 +24,7 @@ var errAddress = errors.New("DATABASE is neither a URL (postgres://user@host/nam
 
 // openPostgres returns a handle for a database without connecting to it. pgx reads the address, the service file and the
 // environment as libpq does, and rejects a demand that it cannot meet.
-func openPostgres(address string) (*sql.DB, error) {
+func openPostgres(address string, passwords *passwordSource) (*sql.DB, error) {
 	address, err := translateAddress(address)
 	if err != nil {
 		return nil, err
@@ -33,7 +35,23 @@ func openPostgres(address string) (*sql.DB, error) {
 	}
 	// Behind a pooler, the next transaction would not find a named statement.
 	options := pgx.ConnectOptions2{DefaultQueryExecMode: new(pgx.QueryExecModeDescribeExec)}
-	return stdlib.OpenDB2(address, stdlib.Options2{Connection: options}), nil
+	if passwords != nil {
+		options.PasswordProvider = func(ctx context.Context, to pgconn.ConnectionInfo) (string, error) {
+			return passwords.get(ctx, net.JoinHostPort(to.Host, strconv.Itoa(int(to.Port))), to.User)
+		}
+		if passwords.iam {
+			options.AfterNetConnect = requireTLS
+		}
+	}
+	return openDB(stdlib.GetConnector2(address, stdlib.Options2{Connection: options}), passwords), nil
+}
+
+// requireTLS ends a connection without TLS before its login.
+func requireTLS(_ context.Context, _ pgconn.ConnectionInfo, conn net.Conn) (net.Conn, error) {
+	if _, secured := conn.(*tls.Conn); !secured {
+		return nil, errIAMNeedsTLS
+	}
+	return conn, nil
 }
 
 var (

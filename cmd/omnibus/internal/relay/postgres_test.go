@@ -48,7 +48,7 @@ func TestOpenPostgres_AcceptsWhatPsqlAccepts(t *testing.T) {
 	} {
 		t.Run("", func(t *testing.T) {
 			setEnvironment(t, c.variables, "")
-			db, err := openPostgres(fill(c.address))
+			db, err := openPostgres(fill(c.address), nil)
 			if err != nil {
 				t.Fatalf("%v: %v", c, err)
 			}

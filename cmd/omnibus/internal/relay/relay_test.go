@@ -19,7 +19,7 @@ func TestABadAddressOfADatabaseIsToldWithoutItsPassword(t *testing.T) {
 		"postgres://me:x/secret@db/shop", "postgres://me:1/secret@db/shop", "postgres://me:p@secret@db/shop", "sqlite://me:secret@db/shop?mode=ro",
 		"host=db:5432 password=secret", "postgres://me:secret@db1,db 2/shop", "postgres://me:secret@db1:5432,db2:x/shop",
 	} {
-		_, err := (&Database{URL: address, Table: "outbox"}).open()
+		_, err := (&Database{URL: address, Table: "outbox"}).open(nil)
 		if err == nil || cli.ExitCodeOf(err) != cli.ExitUsage {
 			t.Errorf("%s: got %v, want an error of usage", address, err)
 		} else if text := err.Error(); address != "secret" && (strings.Contains(text, "cret") || strings.Contains(text, "%cr")) {

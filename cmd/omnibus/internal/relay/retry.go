@@ -37,7 +37,7 @@ Exit codes: 0 all selected rows were moved, 1 wrong usage, 2 some rows stay, 3 f
 	}
 	flags := cmd.Flags()
 	flags.SortFlags = false
-	d.addFlags(flags)
+	d.addSubcommandFlags(flags)
 	flags.StringVar(&o.Topic, "topic", "", "move only the rows of this `topic`")
 	flags.StringVar(&key, "key", "", "move only the rows with this `key`")
 	flags.BoolVar(&o.Unordered, "unordered", false, "move rows even if the outbox has rows of their key")
@@ -47,7 +47,7 @@ Exit codes: 0 all selected rows were moved, 1 wrong usage, 2 some rows stay, 3 f
 
 // retry moves the rejected rows, and prints their number. The error carries the exit code.
 func (d *Database) retry(ctx context.Context, f *cli.Factory, o sqloutbox.RetryOptions) error {
-	db, err := d.open()
+	db, err := d.open(f)
 	if err != nil {
 		return err
 	}

@@ -30,14 +30,14 @@ Exit codes: 0 a relay is active, even if rows are waiting, 1 wrong usage, 3 no r
 			return d.printStatus(cmd.Context(), f, output)
 		},
 	}
-	d.addFlags(cmd.Flags())
+	d.addSubcommandFlags(cmd.Flags())
 	output.AddTo(cmd.Flags())
 	return cmd
 }
 
 // printStatus prints the state of the outbox. The error carries the exit code.
 func (d *Database) printStatus(ctx context.Context, f *cli.Factory, output cli.Output) error {
-	db, err := d.open()
+	db, err := d.open(f)
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,41 @@
+package doctor_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/doctor"
+	"github.com/omnibus-kafka/omnibus/internal/sim/awsmock"
+	"github.com/omnibus-kafka/omnibus/internal/sim/front"
+	"github.com/omnibus-kafka/omnibus/kafkatest"
+)
+
+func TestTheIdentityOfAWSIsNamed(t *testing.T) {
+	mock, otherAccount := awsmock.Start(t, time.Hour), awsmock.Start(t, time.Hour)
+	cluster := kafkatest.Start(t, kafkatest.Nodes(1))
+	const identity = "the identity is arn:aws:sts::123456789012:assumed-role/producer/omnibus, from the web identity in "
+
+	for name, test := range map[string]struct {
+		variables []string
+		login     front.Login
+		status    doctor.Status
+		text      string
+	}{
+		"accepted": {mock.WebIdentity(), mock.MSKLogin, doctor.Pass, "the login works; " + identity},
+		"rejected": {mock.WebIdentity(), otherAccount.MSKLogin, doctor.Fail, `"access denied: unknown key"); ` + identity},
+		"denied":   {append(mock.WebIdentity(), "AWS_ROLE_ARN="+awsmock.Role+"2"), mock.MSKLogin, doctor.Fail, "not authorized to perform sts:AssumeRoleWithWebIdentity"},
+	} {
+		mock.Setenv(test.variables...)
+		msk := front.Start(t, cluster.Brokers(), front.Options{Login: test.login})
+		findings, result := examine(t, "-b", msk.Brokers()[0], "--sasl-mechanism", "AWS_MSK_IAM")
+
+		named := false
+		for _, f := range findings {
+			named = named || f.Check == "sasl" && f.Status == test.status && strings.Contains(f.Text, test.text)
+		}
+		if !named || strings.Contains(result.Out+result.Err, awsmock.SecretMark) {
+			t.Errorf("%s: want %q in\n%s%s", name, test.text, result.Out, result.Err)
+		}
+	}
+}

@@ -1,0 +1,104 @@
+// Package secretcmd gets a password or a token from a program that the user names with a flag.
+//
+// Invariants:
+//
+//  1. The program gets nothing from omnibus but its environment: no argument, and no standard input, which may have the records.
+//  2. Errors contain neither the program's output nor its command line, which may have secrets of its own.
+package secretcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/credential"
+	"github.com/omnibus-kafka/omnibus/internal/javaconfig"
+)
+
+const (
+	// runTimeout limits a run for which the login sets no shorter limit.
+	runTimeout = 30 * time.Second
+	// pipeWait is how long the output is read after the program's end. An agent that it has started may keep the pipe open.
+	pipeWait = time.Second
+	// outputBytesMax is the limit of each output stream. A token with many claims has a few KiB.
+	outputBytesMax = 64 << 10
+)
+
+// New returns the secrets that a shell command prints. flag names the command in errors.
+func New(flag, command string) *credential.Cache[javaconfig.Secret] {
+	return credential.NewCache(func(ctx context.Context) (javaconfig.Secret, time.Time, error) {
+		secret, err := run(ctx, command)
+		if err != nil {
+			return javaconfig.Secret{}, time.Time{}, fmt.Errorf("%s: %w", flag, err)
+		}
+		return javaconfig.NewSecret(secret), credential.ReadClaims(secret).Expires, nil
+	})
+}
+
+// run runs the command once, and returns the line that it prints.
+func run(ctx context.Context, command string) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, runTimeout)
+	defer cancel()
+	var stdout, stderr boundedText
+	cmd := shellCommand(ctx, command)
+	cmd.Stdout = &stdout
+	cmd.Stderr = &stderr
+	cmd.WaitDelay = pipeWait
+
+	began := time.Now()
+	err := cmd.Run()
+	secret := strings.Trim(stdout.text.String(), "\r\n")
+	succeeded := cmd.ProcessState != nil && cmd.ProcessState.Success()
+
+	switch {
+	case !succeeded && ctx.Err() != nil:
+		return "", fmt.Errorf("the program was stopped after %v: it must end sooner, and cannot ask for input", time.Since(began).Round(time.Second))
+	case !succeeded:
+		return "", programError{fmt.Errorf("the program failed (%w)%s", err, lastWords(stderr.text.String(), secret))}
+	case stdout.overflowed:
+		return "", programError{fmt.Errorf("the program printed more than %d bytes: want only the secret", outputBytesMax)}
+	case secret == "":
+		return "", programError{fmt.Errorf("the program printed no secret%s", lastWords(stderr.text.String(), secret))}
+	case strings.ContainsAny(secret, "\r\n\x00"):
+		return "", programError{errors.New("the program printed several lines: want only the secret")}
+	}
+	return secret, nil
+}
+
+// lastWords returns the end of an error message with the last line of a program's standard error, or "" if it has none. Whatever is
+// also in the standard output is hidden.
+func lastWords(stderr, stdout string) string {
+	for line := range strings.Lines(stdout) {
+		if line = strings.TrimSpace(line); line != "" {
+			stderr = strings.ReplaceAll(stderr, line, "[hidden]")
+		}
+	}
+
+	stderr = strings.TrimSpace(stderr)
+	if stderr == "" {
+		return ""
+	}
+	return fmt.Sprintf(": %.300q", stderr[strings.LastIndexByte(stderr, '\n')+1:])
+}
+
+// programError is a failure that the next run would have too.
+type programError struct{ error }
+
+// Permanent returns true: see broker.IsPermanent.
+func (programError) Permanent() bool { return true }
+
+// boundedText keeps the first outputBytesMax bytes that are written to it.
+type boundedText struct {
+	text       strings.Builder
+	overflowed bool
+}
+
+// Write implements io.Writer. It never fails.
+func (b *boundedText) Write(data []byte) (int, error) {
+	room := outputBytesMax - b.text.Len()
+	b.overflowed = b.overflowed || len(data) > room
+	b.text.Write(data[:min(len(data), room)])
+	return len(data), nil
+}
