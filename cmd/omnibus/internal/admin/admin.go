@@ -36,8 +36,15 @@ const (
 // errNoResponse is the error after commandTimeout.
 var errNoResponse = fmt.Errorf("no response within %v: run `omnibus doctor` to find the cause", commandTimeout)
 
+// Client is a client for administration. Settings are read with the functions of settings.go, because kadm cannot choose the
+// version of DescribeConfigs.
+type Client struct {
+	*kadm.Client
+	cluster *kgo.Client
+}
+
 // Open returns a client for the cluster. It connects at the first request.
-func Open(config omnibus.Config) (*kadm.Client, error) {
+func Open(config omnibus.Config) (*Client, error) {
 	options, err := connect.ClientOptions(config)
 	if err != nil {
 		return nil, err
@@ -46,7 +53,7 @@ func Open(config omnibus.Config) (*kadm.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return kadm.NewClient(client), nil
+	return &Client{Client: kadm.NewClient(client), cluster: client}, nil
 }
 
 // WithTimeout returns ctx with the time limit for a command's requests.

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/omnibus-kafka/omnibus"
@@ -54,7 +53,7 @@ func ExplainAccessDenied(ctx context.Context, config omnibus.Config, topic strin
 }
 
 // openIfTopicMissing returns a client if the topic does not exist. It returns nil if the topic exists, or if that is unknown.
-func openIfTopicMissing(ctx context.Context, config omnibus.Config, topic string) *kadm.Client {
+func openIfTopicMissing(ctx context.Context, config omnibus.Config, topic string) *Client {
 	client, err := Open(config)
 	if err != nil {
 		return nil

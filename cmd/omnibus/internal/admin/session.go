@@ -8,7 +8,6 @@ import (
 	"io"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
@@ -39,7 +38,7 @@ func (r *commonFlags) addTo(cmd *cobra.Command, f *cli.Factory, check func(args 
 
 // session is a subcommand's connection to a cluster, with its output.
 type session struct {
-	client    *kadm.Client
+	client    *Client
 	principal broker.Principal
 	cluster   string // for messages
 	config    omnibus.Config

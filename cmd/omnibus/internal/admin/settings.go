@@ -1,30 +1,69 @@
 package admin
 
 import (
-	"cmp"
 	"context"
+	"errors"
+	"strconv"
 
-	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
 	"github.com/omnibus-kafka/omnibus/internal/broker"
 )
 
 // TopicSettings returns a topic's settings by name, including defaults but without secrets. who is the client's principal,
 // for errors.
-func TopicSettings(ctx context.Context, client *kadm.Client, who broker.Principal, topic string) (map[string]string, error) {
-	resps, err := client.DescribeTopicConfigs(ctx, topic)
+func TopicSettings(ctx context.Context, client *Client, who broker.Principal, topic string) (map[string]string, error) {
+	described, err := describeResource(ctx, client.cluster, kmsg.ConfigResourceTypeTopic, topic)
 	if err != nil {
 		return nil, RequestError(ctx, err)
 	}
-	resp, err := resps.On(topic, nil)
-	if err := cmp.Or(err, resp.Err); err != nil {
-		return nil, TopicError(who, broker.TopicPermission(broker.OperationDescribeConfigs, topic), err, resp.ErrMessage)
+	if err := kerr.ErrorForCode(described.ErrorCode); err != nil {
+		return nil, TopicError(who, broker.TopicPermission(broker.OperationDescribeConfigs, topic), err, described.message())
 	}
-	settings := make(map[string]string)
-	for _, config := range resp.Configs {
+	return described.values(), nil
+}
+
+// brokerSettings returns a broker's settings by name. It returns none if they cannot be read, which most clients may not.
+func (c *Client) brokerSettings(ctx context.Context, id int32) map[string]string {
+	described, err := describeResource(ctx, c.cluster.Broker(int(id)), kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(id)))
+	if err != nil {
+		return nil
+	}
+	return described.values()
+}
+
+// describedResource is a broker's response about the settings of one topic or broker.
+type describedResource kmsg.DescribeConfigsResponseResource
+
+func describeResource(ctx context.Context, to kmsg.Requestor, kind kmsg.ConfigResourceType, name string) (*describedResource, error) {
+	request := kmsg.NewPtrDescribeConfigsRequest()
+	request.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kind, ResourceName: name}}
+	response, err := connect.DescribeConfigs(ctx, to, request)
+	if err != nil {
+		return nil, err
+	}
+	if len(response.Resources) != 1 {
+		return nil, errors.New("the response to DescribeConfigs does not have the requested settings")
+	}
+	return (*describedResource)(&response.Resources[0]), nil
+}
+
+// message returns the broker's text for the error code, or "".
+func (d *describedResource) message() string {
+	if d.ErrorMessage == nil {
+		return ""
+	}
+	return *d.ErrorMessage
+}
+
+func (d *describedResource) values() map[string]string {
+	values := make(map[string]string)
+	for _, config := range d.Configs {
 		if config.Value != nil {
-			settings[config.Key] = *config.Value
+			values[config.Name] = *config.Value
 		}
 	}
-	return settings, nil
+	return values
 }

@@ -113,16 +113,10 @@ func (s *session) fetchDefaults(ctx context.Context, o *createOptions) bool {
 	if err != nil {
 		return false
 	}
-	configs, err := s.client.DescribeBrokerConfigs(ctx, metadata.Controller)
-	if err != nil {
-		return false
-	}
-	defaults := map[string]*int{"num.partitions": &o.partitions, "default.replication.factor": &o.replicationFactor}
-	for _, resource := range configs {
-		for _, c := range resource.Configs {
-			if number := defaults[c.Key]; number != nil && *number == brokersDefault {
-				*number, _ = strconv.Atoi(c.MaybeValue())
-			}
+	settings := s.client.brokerSettings(ctx, metadata.Controller)
+	for name, number := range map[string]*int{"num.partitions": &o.partitions, "default.replication.factor": &o.replicationFactor} {
+		if value, err := strconv.Atoi(settings[name]); err == nil && *number == brokersDefault {
+			*number = value
 		}
 	}
 	return !o.usesBrokerDefaults()

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
@@ -117,18 +118,17 @@ func offsetOf(listed kadm.ListedOffsets, err error, p kadm.PartitionDetail) int6
 
 // describeConfigs requests a topic's settings.
 func (s *session) describeConfigs(ctx context.Context, topic string) []describedConfig {
-	resps, err := s.client.DescribeTopicConfigs(ctx, topic)
+	resp, err := describeResource(ctx, s.client.cluster, kmsg.ConfigResourceTypeTopic, topic)
 	if err != nil {
 		s.addError(fmt.Errorf("settings of topic %s: %w", topic, RequestError(ctx, err)))
 		return nil
 	}
-	resp, err := resps.On(topic, nil)
-	if s.recordTopicError(broker.OperationDescribeConfigs, topic, cmp.Or(err, resp.Err), resp.ErrMessage) {
+	if s.recordTopicError(broker.OperationDescribeConfigs, topic, kerr.ErrorForCode(resp.ErrorCode), resp.message()) {
 		return nil
 	}
 	configs := make([]describedConfig, 0, len(resp.Configs))
 	for _, c := range resp.Configs {
-		configs = append(configs, describedConfig{Name: c.Key, Value: c.Value, Source: c.Source.String()})
+		configs = append(configs, describedConfig{Name: c.Name, Value: c.Value, Source: c.Source.String()})
 	}
 	slices.SortFunc(configs, func(a, b describedConfig) int { return strings.Compare(a.Name, b.Name) })
 	return configs

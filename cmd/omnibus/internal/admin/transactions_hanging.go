@@ -120,12 +120,9 @@ func maxTransactionTimeout(ctx context.Context, s *session) time.Duration {
 	if err != nil {
 		return longest
 	}
-	settings, _ := s.client.DescribeBrokerConfigs(ctx, brokers.NodeIDs()...)
-	for _, of := range settings {
-		for _, setting := range of.Configs {
-			if millis, err := strconv.ParseInt(setting.MaybeValue(), 10, 64); err == nil && setting.Key == "transaction.max.timeout.ms" {
-				longest = max(longest, time.Duration(millis)*time.Millisecond)
-			}
+	for _, id := range brokers.NodeIDs() {
+		if millis, err := strconv.ParseInt(s.client.brokerSettings(ctx, id)["transaction.max.timeout.ms"], 10, 64); err == nil {
+			longest = max(longest, time.Duration(millis)*time.Millisecond)
 		}
 	}
 	return longest

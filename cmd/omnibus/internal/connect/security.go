@@ -8,8 +8,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
-	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
@@ -30,7 +28,7 @@ func ClientOptions(config omnibus.Config) ([]kgo.Opt, error) {
 		}))
 	}
 	if mechanism != nil {
-		options = append(options, kgo.SASL(mechanism))
+		options = append(options, kgo.SASL(mechanism), kgo.WithHooks(rejectionHook{mechanism}))
 	}
 	if config.Dial != nil {
 		options = append(options, kgo.Dialer(config.Dial))
@@ -53,16 +51,6 @@ func dialTLS(ctx context.Context, network, address string, config *tls.Config) (
 		return nil, err
 	}
 	return dialer.DialContext(ctx, network, address)
-}
-
-// maxVersions returns the newest version of each request, with two exceptions. For these two requests, some brokers close the
-// connection at an unknown version instead of returning the supported ones. Event Hubs and Tansu are such brokers. The
-// additions in newer versions of these requests are not used.
-func maxVersions() *kversion.Versions {
-	newest := kversion.Stable()
-	newest.SetMaxKeyVersion(kmsg.ApiVersions.Int16(), 0)
-	newest.SetMaxKeyVersion(kmsg.DescribeConfigs.Int16(), 1)
-	return newest
 }
 
 // isSecret reports whether a setting's value is secret. Java also declares certificates as PASSWORD, but they are public.

@@ -11,6 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
 )
 
 const fetchTimeout = 10 * time.Second
@@ -73,7 +75,7 @@ func (c *TopicCatalog) fetchLimits(ctx context.Context, topics map[string]*Topic
 	if len(request.Resources) == 0 {
 		return nil
 	}
-	response, err := request.RequestWith(ctx, c.Cluster)
+	response, err := connect.DescribeConfigs(ctx, c.Cluster, request)
 	if err != nil {
 		return err
 	}
