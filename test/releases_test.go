@@ -21,11 +21,11 @@ func TestTheCommandWorksOnOldAndNewBrokers(t *testing.T) {
 	}
 	t.Parallel()
 	program := buildCommand(t)
-	for release, resumes := range map[string]bool{"2.1.1": false, "2.4.1": false, "2.8.2": true, "3.3.2": true, "3.9.1": true} {
+	for _, release := range []string{"2.1.1", "2.4.1", "2.8.2", "3.3.2", "3.9.1"} {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
 			r := &oldRelease{T: t, program: program, kafka: kafkatest.StartKafka(t, 1, kafkatest.Release(release)), dir: t.TempDir()}
-			r.use(resumes)
+			r.use()
 		})
 	}
 }
@@ -39,7 +39,7 @@ type oldRelease struct {
 	lines   []string // the expected records of the topic
 }
 
-func (r *oldRelease) use(resumes bool) {
+func (r *oldRelease) use() {
 	r.run(0, "orders: created", "topic", "create", "orders", "--partitions", "3")
 	for _, codec := range []string{"none", "gzip", "snappy", "lz4", "zstd"} {
 		r.run(0, "1,000 of 1,000 records acked", "produce", "orders", r.write(codec, 1000), "--compression", codec)
@@ -50,15 +50,10 @@ func (r *oldRelease) use(resumes bool) {
 	r.run(0, "0 failed", "doctor")
 
 	file := r.write("resumed", 1000)
-	if !resumes {
-		r.lines = r.lines[:len(r.lines)-1000]
-		r.run(3, "available since Kafka 2.8", "produce", "orders", file, "--resume")
-	} else {
-		r.run(0, "1,000 of 1,000 records acked", "produce", "orders", file, "--resume")
-		r.kafka.Node(1).Restart()
-		r.kafka.WaitReady()
-		r.run(0, "nothing has been added since", "produce", "orders", file, "--resume")
-	}
+	r.run(0, "1,000 of 1,000 records acked", "produce", "orders", file, "--resume")
+	r.kafka.Node(1).Restart()
+	r.kafka.WaitReady()
+	r.run(0, "nothing has been added since", "produce", "orders", file, "--resume")
 	var found []string
 	kafkatest.EachRecord(r, r.kafka.Brokers(), "orders", func(record *kgo.Record) { found = append(found, string(record.Value)) },
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()))

@@ -12,6 +12,8 @@ import (
 // A broker acknowledges a batch whose sequences it already has, without comparing the records. If another process may use the
 // same producer id, an acknowledgement therefore proves nothing. Batches under an inherited id are read back, and only then move
 // their checkpoints. So are those that may have been taken for duplicates: a copy of a running process inherits that process's id.
+//
+// Without DescribeProducers, only the producer ids in the log tell a restart what was sent. So a topic's first batch is then read back too.
 
 // ErrUnconfirmed ends the recording. The next run compares the log with the source, and reports what differs.
 var ErrUnconfirmed = fmt.Errorf("%w, and the log is missing records that a broker acknowledged", idempotence.ErrLateRequests)
@@ -129,6 +131,11 @@ func (t *Topic) confirmByChecksumsLocked(q *idempotence.StateQuery, e *idempoten
 	}
 
 	u := t.unconfirmed[q.Partition]
+	if e.NoProducerID {
+		t.recordAckLocked(q.Partition, u.acks[0]) // the next run then looks for this batch, and stops before it sends
+		return fmt.Errorf("partition %d of topic %s: %w", q.Partition, t.name, idempotence.ErrNoProducerID)
+	}
+
 	for len(u.acks) > 0 {
 		ack := u.acks[0]
 		if ack.Checksums != nil {

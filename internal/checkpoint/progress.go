@@ -53,6 +53,8 @@ func (pc *PartitionCheckpoint) logProgressFrom(e *idempotence.LeaderState) logPr
 	ahead := pc.sequencesAhead(e)
 
 	switch {
+	case e.NoProducerID: // or the log was truncated, and a producer without an id has written there
+		p.doubt = fmt.Errorf("%w; or else %w", idempotence.ErrNoProducerID, &DataLossError{From: e.Loss.From, To: pc.Offset})
 	case e.Loss != nil:
 		p.doubt = &DataLossError{From: e.Loss.From, To: pc.Offset}
 

@@ -21,6 +21,8 @@ type Cluster interface {
 	TopicIDs(ctx context.Context, names []string) (ids map[string]TopicID, missing map[string]bool, err error)
 	// CheckSupport returns an error if the topic's leaders do not support QueryLeaders.
 	CheckSupport(ctx context.Context, topic string) error
+	// Undescribed reports whether a leader has not answered DescribeProducers in a query so far.
+	Undescribed() bool
 	// EndOffsets returns the end offsets of those partitions whose leaders respond at once.
 	EndOffsets(ctx context.Context, topic string, partitions []int32) map[int32]int64
 	// QueryLeaders returns the leaders' evidence for each query. It fills in the topic and the leader epochs.
@@ -81,7 +83,7 @@ func (t *Topic) Recover(ctx context.Context) (*Cursor, error) {
 		return nil, &InDoubtError{Topic: t.name, ID: id, Partitions: doubts}
 	}
 
-	ends := t.fetchEndOffsets(ctx, partitions, found)
+	floors := t.findFloors(ctx, partitions, found)
 	cp.cluster.RestoreSequences(t.name, id, checkpoint.resumeSequences(found))
 
 	cp.mu.Lock()
@@ -92,7 +94,8 @@ func (t *Topic) Recover(ctx context.Context) (*Cursor, error) {
 	if t.checkpoint.Partitions == 0 {
 		t.checkpoint.Partitions = partitions
 	}
-	t.ends = ends
+	t.floors = floors
+	t.readsNextAckBack = cp.cluster.Undescribed()
 	maps.DeleteFunc(t.behind, func(partition int32, _ bool) bool {
 		return len(found[partition].logged) == 0 && found[partition].unseen == nil
 	})
@@ -161,22 +164,25 @@ func (tc *TopicCheckpoint) resumeSequences(found map[int32]logProgress) map[int3
 	return sequences
 }
 
-// fetchEndOffsets returns the end of each partition's log, as far as it is known.
-func (t *Topic) fetchEndOffsets(ctx context.Context, partitions int32, found map[int32]logProgress) map[int32]*int64 {
-	ends := make(map[int32]*int64)
+// findFloors returns the floor of each partition's next epochs, as far as it is known. That is the end of the log, unless a copy of the
+// source has already used these epochs: a restart that reads only from the floor on would never find them.
+func (t *Topic) findFloors(ctx context.Context, partitions int32, found map[int32]logProgress) map[int32]*int64 {
+	floors := make(map[int32]*int64)
 	var others []int32
 	for partition := range partitions {
-		if p, ok := found[partition]; ok {
-			ends[partition] = &p.end
-		} else {
+		p, known := found[partition]
+		switch {
+		case !known:
 			others = append(others, partition)
+		case p.unseen != errStaleCheckpoint:
+			floors[partition] = &p.end
 		}
 	}
 
 	for partition, end := range t.checkpointer.cluster.EndOffsets(ctx, t.name, others) {
-		ends[partition] = &end
+		floors[partition] = &end
 	}
-	return ends
+	return floors
 }
 
 // StaleLeaderMax is how long a broker may take to learn that it no longer leads a partition. After a pause it still names itself as

@@ -14,12 +14,14 @@ import (
 type fakeCluster struct {
 	log        []string // the values of the producer's records, by sequence
 	emptyUntil time.Time
+	epoch      int16         // of the producer's last batch
 	hold       chan struct{} // if not nil, inquiries wait until it is closed
 }
 
 func (*fakeCluster) ID(context.Context) (string, error)                                     { return "", nil }
 func (*fakeCluster) Topic(context.Context, string) (TopicID, int32, error)                  { return TopicID{}, 1, nil }
 func (*fakeCluster) CheckSupport(context.Context, string) error                             { return nil }
+func (*fakeCluster) Undescribed() bool                                                      { return false }
 func (*fakeCluster) EndOffsets(context.Context, string, []int32) map[int32]int64            { return nil }
 func (*fakeCluster) RestoreSequences(string, TopicID, map[int32]*idempotence.SequenceState) {}
 func (*fakeCluster) RenewSequences(string, TopicID, int32, bool)                            {}
@@ -31,7 +33,7 @@ func (c *fakeCluster) QueryLeaders(_ context.Context, _ string, _ TopicID, quest
 	if time.Now().Before(c.emptyUntil) {
 		return []idempotence.LeaderState{{Scanned: true, Loss: &idempotence.LostRange{}}}, nil
 	}
-	e := idempotence.LeaderState{KnowsProducer: true, Last: int32(len(c.log)) - 1}
+	e := idempotence.LeaderState{KnowsProducer: true, Epoch: c.epoch, Last: int32(len(c.log)) - 1, End: int64(len(c.log))}
 	if q := questions[0]; q.Locate {
 		e.Checksums = checksums(c.log[q.Acked+1:]...)
 	}
@@ -57,6 +59,21 @@ func TestALossCountsOnlyIfItLasts(t *testing.T) {
 				t.Errorf("the log is empty for %v: %v", lasts, err)
 			}
 		})
+	}
+}
+
+// Without DescribeProducers, a restart would not find the copy's epochs below the floor. It would send, be rejected, and restart for ever.
+func TestAnEpochThatACopyMayHaveUsedHasNoFloor(t *testing.T) {
+	for epoch, hasFloor := range map[int16]bool{0: true, 2: false} {
+		l := restarted(t, &fakeCluster{log: []string{"a"}, epoch: epoch})
+		if _, err := l.Topic("t").Recover(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+
+		l.Topic("t").BeginEpoch(0, 7, 1, 2, func() {})
+		if floor := l.Checkpoint().Topics["t"].ByPartition[0].Floor; (floor != nil) != hasFloor {
+			t.Errorf("the log has epoch %d: the floor is %v", epoch, floor)
+		}
 	}
 }
 

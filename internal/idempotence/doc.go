@@ -54,8 +54,12 @@
 // oldest first. If a broker returns error 45, which proves that it remembers the producer, they are sent newest first until the
 // broker recognizes one: all batches before that one are in the log. A broker rejects a wrong guess and never appends it.
 //
-// A request that keeps failing counts as unavailable. If DescribeProducers fails again after the broker has confirmed that it leads,
-// the log is read instead. If the whole query keeps failing, the sender may proceed like a client that may only write.
+// A request that keeps failing counts as unavailable. If the broker lacks DescribeProducers, or it fails again after the broker has
+// confirmed that it leads, the log is read instead. If the whole query keeps failing, the sender may proceed like a client that may
+// only write.
+//
+// Rejected: the high watermark in place of OffsetForLeaderEpoch. A dead process's batch above it would count as missing, and be
+// written again under new sequences.
 //
 // Rejected: asking after every retriable error. A batch that a broker rejects before it appends is not in the log. Only lost
 // connections, errors after an append, changed leaders and rejected sequences put a batch in doubt.

@@ -47,9 +47,14 @@ func QueryLeader(ctx context.Context, client BrokerRequester, leader int32, quer
 		retryProducerStates(ctx, client, leader, some, found)
 		verifyStillLeader(ctx, client, leader, some, found)
 		for i, q := range some {
-			if e := &found[i]; e.Err == nil && !e.Denied && q.needsLogScan(e) {
-				r := logScanner{ctx: ctx, client: client, leader: leader, query: q, state: e}
+			e := &found[i]
+			r := logScanner{ctx: ctx, client: client, leader: leader, query: q, state: e}
+			switch {
+			case e.Err != nil || e.Denied:
+			case q.needsLogScan(e):
 				r.run()
+			case q.CheckRead && e.Undescribed != nil:
+				r.checkRead()
 			}
 			if found[i].Denied {
 				found[i].Cause.Topic = q.Topic
@@ -64,9 +69,12 @@ func queryProducerStates(ctx context.Context, client BrokerRequester, leader int
 	found := make([]LeaderState, len(queries))
 	entries, err := describeProducers(ctx, client, leader, queries)
 	for i := range found {
-		if err != nil {
+		switch {
+		case errors.Is(err, broker.ErrUnsupported):
+			found[i] = LeaderState{Undescribed: err}
+		case err != nil:
 			found[i] = leaderStateForError(err)
-		} else {
+		default:
 			found[i] = entries.leaderState(queries[i])
 		}
 	}
@@ -266,6 +274,8 @@ func (e epochEndOffsets) endOffset(q *StateQuery) (int64, error) {
 	switch {
 	case p == nil:
 		return 0, errors.New("the OffsetForLeaderEpoch response omits the partition")
+	case p.ErrorCode == kerr.ClusterAuthorizationFailed.Code: // before Kafka 2.3 (KIP-392)
+		return 0, fmt.Errorf("%w: only other brokers may send it OffsetForLeaderEpoch", broker.ErrUnsupported)
 	case p.ErrorCode != 0:
 		return 0, fmt.Errorf("OffsetForLeaderEpoch: %w", kerr.ErrorForCode(p.ErrorCode))
 	case p.EndOffset < 0:

@@ -20,7 +20,7 @@ type QueryError struct {
 // Error returns the missing right with the command that grants it, or the missing request.
 func (e *QueryError) Error() string {
 	if errors.Is(e.Err, broker.ErrUnsupported) {
-		return fmt.Sprintf("exactly-once delivery requires DescribeProducers and OffsetForLeaderEpoch, available since Kafka 2.8: %v", e.Err)
+		return fmt.Sprintf("exactly-once delivery requires OffsetForLeaderEpoch, ListOffsets and Fetch: %v", e.Err)
 	}
 	return "exactly-once delivery must read the topic, but " + e.Client.MissingPermission(broker.TopicPermission(broker.OperationRead, e.Topic))
 }
@@ -28,12 +28,9 @@ func (e *QueryError) Error() string {
 // Unwrap returns Err.
 func (e *QueryError) Unwrap() error { return e.Err }
 
-// CheckRequiredAPIs returns an *QueryError if a broker lacks a request of QueryLeader. It asks about no partition, so it needs no right.
+// CheckRequiredAPIs returns an *QueryError if a broker lacks OffsetForLeaderEpoch. It asks about no partition, so it needs no right.
 func CheckRequiredAPIs(ctx context.Context, client BrokerRequester, brokerID int32) error {
-	_, err := describeProducers(ctx, client, brokerID, nil)
-	if !errors.Is(err, broker.ErrUnsupported) { // if it merely fails, logs are read instead
-		_, err = fetchEpochEnds(ctx, client, brokerID, nil)
-	}
+	_, err := fetchEpochEnds(ctx, client, brokerID, nil)
 	if errors.Is(err, broker.ErrUnsupported) {
 		return &QueryError{Err: err}
 	}

@@ -59,7 +59,7 @@ func (r *logScanner) run() {
 		err = r.chooseStartOffset(end)
 	}
 	for err == nil {
-		if err = r.fetch(); err == nil && r.hasChecksums() {
+		if err = r.fetch(); err == nil && r.needsNoMoreChecksums() {
 			return
 		}
 		if r.next >= r.highWatermark {
@@ -110,9 +110,19 @@ func (r *logScanner) checkAcked(end int64) error {
 	return nil
 }
 
-// hasChecksums reports whether the last record was read whose checksum is wanted.
-func (r *logScanner) hasChecksums() bool {
-	return r.query.Checksums > 0 && len(r.state.Checksums) == r.query.Checksums
+// needsNoMoreChecksums reports whether the last record was read whose checksum is wanted, or the log cannot show it.
+func (r *logScanner) needsNoMoreChecksums() bool {
+	return r.query.Checksums > 0 && (len(r.state.Checksums) == r.query.Checksums || r.state.NoProducerID)
+}
+
+// checkRead fetches at the log's end, to find out whether this client may. OffsetForLeaderEpoch needs only the right Describe.
+func (r *logScanner) checkRead() {
+	r.next = r.state.End
+	if err := r.fetch(); err != nil {
+		if failed := leaderStateForError(err); failed.Denied {
+			*r.state = failed
+		}
+	}
 }
 
 // chooseStartOffset decides where to start reading, and records a loss if the log ends before the last acked offset.
@@ -321,8 +331,12 @@ func (r *logScanner) includeCompactedBatch(data []byte, base, records int64) (ba
 func (r *logScanner) recordBatch(data []byte, base, records int64) {
 	q, e := r.query, r.state
 	writer := int64(binary.BigEndian.Uint64(data[43:]))
-	if e.Loss == nil && q.AckedOffset >= base && q.AckedOffset < base+records && (writer != q.AckedBy || q.hasOtherTimestamp(data, records)) {
-		e.Loss = &LostRange{From: base, To: q.AckedOffset}
+	sequence := int32(binary.BigEndian.Uint32(data[53:]))
+	if hasAcked := q.AckedOffset >= base && q.AckedOffset < base+records; hasAcked && e.Loss == nil {
+		e.NoProducerID = e.Undescribed != nil && (writer < 0 || sequence < 0)
+		if writer != q.AckedBy || e.NoProducerID || q.hasOtherTimestamp(data, records) {
+			e.Loss = &LostRange{From: base, To: q.AckedOffset}
+		}
 	}
 	if writer == q.ID.ID {
 		if q.Checksums > 0 && int16(binary.BigEndian.Uint16(data[51:])) == q.ID.Epoch {
@@ -334,7 +348,7 @@ func (r *logScanner) recordBatch(data []byte, base, records int64) {
 		}
 		e.Own = append(e.Own, BatchInLog{
 			Epoch:  int16(binary.BigEndian.Uint16(data[51:])),
-			First:  int32(binary.BigEndian.Uint32(data[53:])),
+			First:  sequence,
 			Offset: base,
 			Count:  int32(records),
 		})

@@ -31,6 +31,8 @@ type StateQuery struct {
 	Locate bool
 	// OnlyAcked asks only for LeaderState.Loss. No more than the batch at AckedOffset is read.
 	OnlyAcked bool
+	// CheckRead asks for Denied if this client may not read the log, even if it need not be read now.
+	CheckRead bool
 	// Checksums is the number of records after Acked whose checksums are wanted if the log is read back. Reading ends with the
 	// last of them.
 	Checksums int
@@ -46,8 +48,11 @@ type LeaderState struct {
 	// Denied is set if this client may not ask, or the broker does not support the request. Cause then says which.
 	Denied bool
 	Cause  *QueryError
-	// Undescribed is the error of a leader whose DescribeProducers keeps failing. Its log was read instead.
+	// Undescribed is the error of a leader that lacks DescribeProducers, or where it keeps failing. Its log was read instead.
 	Undescribed error
+	// NoProducerID is set with Undescribed if the batch at AckedOffset has no producer id or no sequence. Then the log does not show
+	// whose records it has.
+	NoProducerID bool
 	// KnowsProducer is set if the leader has an entry for the producer id. Then Epoch and Last are its epoch and last sequence, and
 	// LastMillis is the timestamp of its last batch. If a later batch was read in the log, they are that batch's.
 	KnowsProducer bool
@@ -180,6 +185,9 @@ var (
 	// ErrLateRequests means that a leader has more records than this process sent: requests of an earlier process arrived after
 	// this one began.
 	ErrLateRequests = errors.New("records of an earlier run arrived after this run started")
+	// ErrNoProducerID is the error for LeaderState.NoProducerID.
+	ErrNoProducerID = errors.New("exactly-once delivery does not work with this broker: it does not answer DescribeProducers, " +
+		"and returns records without their producer id")
 	// ErrRecreated means that the records that were sent before are gone, together with the topic.
 	ErrRecreated = errors.New("the topic was deleted and recreated, or this is a different cluster: the records sent earlier are not there")
 )

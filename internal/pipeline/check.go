@@ -20,6 +20,9 @@ func (p *Pipeline) queryLeader(ctx context.Context, leader int32, queries []idem
 		if e.Denied {
 			e.Cause.Client = p.config.Metadata.Client
 		}
+		if e.Undescribed != nil {
+			p.undescribed.Store(true)
+		}
 		report(i, e)
 	})
 }
@@ -41,7 +44,7 @@ func (p *Pipeline) probeLeader(ctx context.Context, known *cluster.Topic) (evide
 		}
 		query := idempotence.StateQuery{
 			Topic: known.Name, TopicID: known.ID, Partition: int32(partition), LeaderEpoch: at.LeaderEpoch,
-			ID: idempotence.ProducerID{ID: -1, Epoch: -1}, Acked: -1, AckedOffset: -1, AckedBy: -1,
+			ID: idempotence.ProducerID{ID: -1, Epoch: -1}, Acked: -1, AckedOffset: -1, AckedBy: -1, CheckRead: true,
 		}
 		p.queryLeader(ctx, at.Leader, []idempotence.StateQuery{query}, func(_ int, e idempotence.LeaderState) { evidence = e })
 		return evidence

@@ -105,7 +105,9 @@ type Pipeline struct {
 	firstRoute atomic.Pointer[Route]
 	closing    atomic.Bool
 	stopped    atomic.Bool
-	mu         struct {
+	// undescribed is set once a leader has not answered DescribeProducers.
+	undescribed atomic.Bool
+	mu          struct {
 		sync.Mutex
 		brokers  []core.Broker      // the cluster's brokers, as passed to the sender
 		leading  map[int32]struct{} // brokers that lead a partition of a topic in use

@@ -74,6 +74,8 @@ func (p checkpointCluster) CheckSupport(ctx context.Context, topic string) error
 	return p.checkQueriesAllowed(ctx, known)
 }
 
+func (p checkpointCluster) Undescribed() bool { return p.undescribed.Load() }
+
 // endOffsetsTimeout bounds EndOffsets, so that one leader that does not respond delays the topic only briefly.
 const endOffsetsTimeout = time.Second
 

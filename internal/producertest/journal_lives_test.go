@@ -27,6 +27,9 @@ import (
 // livesVariable is the environment variable with the seeds for the programs of package lives, such as 301-5000.
 const livesVariable = "OMNIBUS_TEST_LIVES"
 
+// undescribedVariable is the environment variable that takes DescribeProducers from the brokers of all seeds.
+const undescribedVariable = "OMNIBUS_TEST_UNDESCRIBED"
+
 // seedRange returns the seeds that an environment variable names. Without it they begin at testutil.Seed, and their count is
 // full, or 10 with -short.
 func seedRange(t *testing.T, variable string, full uint64) (first, count uint64) {
@@ -87,6 +90,7 @@ func liveSeeds(t *testing.T, first, count uint64, source func(*livesWorld) lives
 	for i := range count {
 		seed := first + i
 		p := restartsim.Generate(seed)
+		p.Undescribed = p.Undescribed || os.Getenv(undescribedVariable) != ""
 		processes += len(p.Lives)
 		faults := liveThrough(t, p, source)
 		if len(faults) == 0 {

@@ -63,7 +63,11 @@ type livesWorld struct {
 func newLivesWorld(t *testing.T, p *restartsim.Program) *livesWorld {
 	t.Helper()
 	dice := func(stream uint64) *rand.Rand { return rand.New(rand.NewPCG(p.Seed, stream)) }
-	cluster, err := sim.Start(sim.Options{Nodes: 2, Rules: model.Options{Election: p.Seed%2 == 0}})
+	options := sim.Options{Nodes: 2, Rules: model.Options{Election: p.Seed%2 == 0}}
+	if p.Undescribed {
+		options.Without = []int16{sim.DescribeProducers}
+	}
+	cluster, err := sim.Start(options)
 	if err != nil {
 		t.Fatal(err)
 	}

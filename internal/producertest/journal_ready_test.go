@@ -6,9 +6,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
-	"github.com/twmb/franz-go/pkg/kversion"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/sim/front"
 	"github.com/omnibus-kafka/omnibus/journal"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
@@ -22,7 +23,7 @@ func TestReady_FailsWithAJournalIfExactlyOnceCannotWork(t *testing.T) {
 	healthy.Fail(kafkatest.DescribeProducers, kerr.NotLeaderForPartition.Code, 1)
 	unreadable.Fail(kafkatest.DescribeProducers, kerr.NotLeaderForPartition.Code, 1) // that is no answer
 	unreadable.Fail(kafkatest.DescribeProducers, kerr.TopicAuthorizationFailed.Code, kafkatest.Always)
-	old := start(kafkatest.Kfake(kfake.MaxVersions(kversion.V2_7_0())))
+	old := start(kafkatest.Kfake(kfake.MaxVersions(front.VersionsWithout(kmsg.OffsetForLeaderEpoch))))
 	orders := map[string]omnibus.TopicConfig{"orders": {}}
 	for name, test := range map[string]struct {
 		cluster *kafkatest.Cluster
@@ -32,8 +33,8 @@ func TestReady_FailsWithAJournalIfExactlyOnceCannotWork(t *testing.T) {
 		"healthy":               {healthy, orders, ""},
 		"healthy, no topics":    {healthy, nil, ""},
 		"no Read":               {unreadable, orders, "kafka-acls.sh --bootstrap-server HOST:PORT --add --allow-principal User:ANONYMOUS --operation Read --topic orders"},
-		"no request":            {old, orders, "does not support DescribeProducers"},
-		"no request, no topics": {old, nil, "does not support DescribeProducers"},
+		"no request":            {old, orders, "does not support OffsetForLeaderEpoch"},
+		"no request, no topics": {old, nil, "does not support OffsetForLeaderEpoch"},
 	} {
 		ready := func(j omnibus.Journal) error {
 			p, err := omnibus.Open(t.Context(), omnibus.Config{Brokers: test.cluster.Brokers(), Topics: test.topics, Journal: j})

@@ -6,10 +6,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
-	"github.com/twmb/franz-go/pkg/kversion"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/embedded"
+	"github.com/omnibus-kafka/omnibus/internal/sim/front"
 	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/journal"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
@@ -39,11 +40,11 @@ func enqueueUntilRefused(t *testing.T, p *omnibus.Producer, topic string) (accep
 
 func TestJournal_RefusesRecordsForBrokersWithoutTheRequests(t *testing.T) {
 	t.Parallel()
-	cluster := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Kfake(kfake.MaxVersions(kversion.V2_7_0())))
+	cluster := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Kfake(kfake.MaxVersions(front.VersionsWithout(kmsg.OffsetForLeaderEpoch))))
 	p := openWithJournal(t, t.TempDir(), cluster.Brokers()...)
 
 	_, err := enqueueUntilRefused(t, p, "missing")
-	if !omnibus.NotWritten(err) || !strings.Contains(err.Error(), "DescribeProducers") {
+	if !omnibus.NotWritten(err) || !strings.Contains(err.Error(), "OffsetForLeaderEpoch") {
 		t.Errorf("got %v, want a record that was not written, with the missing request", err)
 	}
 }

@@ -160,7 +160,7 @@ func (s *Sender) logQueryResult(now time.Duration, asked *leaderQuery, e *idempo
 		about.Log(s.ctx, asked.partition.QueryFailingSince.LogLevel(now), "querying the leader's producer state failed",
 			"error", e.Err)
 	case e.Denied:
-		about.Info("this client may not query its producer state (DescribeProducers requires Read on the topic, kafka-acls.sh --operation Read): batches in doubt are resolved by resending them, and their offsets stay unknown")
+		about.Info("this client may not query its producer state (that requires OffsetForLeaderEpoch, and Read on the topic: kafka-acls.sh --operation Read): batches in doubt are resolved by resending them, and their offsets stay unknown")
 	case e.Undescribed != nil:
 		about.Info("the leader does not report its producer state, so its log was read instead", "error", e.Undescribed)
 	default:

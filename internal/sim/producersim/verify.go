@@ -92,7 +92,7 @@ func (s *schedule) verifyTopic(t *topic) {
 			t.failure.CompareAndSwap(nil, failed)
 		}
 	}
-	innocent := s.ExpectsNoFailures(t.Topic) && !s.doing.gaveUp && !s.setup.Whole.Undescribed && t.Acks != 0
+	innocent := s.ExpectsNoFailures(t.Topic) && !s.doing.gaveUp && t.Acks != 0
 	if failure := t.failure.Load(); innocent && failure != nil {
 		s.ReportViolation("topic %s: %d not written and %d unknown, and the first that failed for nothing with %v", t.Name, report.NotWritten, report.Unknown, failure)
 	}

@@ -23,7 +23,9 @@ type Program struct {
 	Seed   uint64
 	Topics []Topic
 	Copies bool `json:",omitempty"` // an older copy of the source may replace it
-	Lives  []Process
+	// Undescribed is set if the brokers lack DescribeProducers.
+	Undescribed bool `json:",omitempty"`
+	Lives       []Process
 }
 
 // Topic is a topic that records go to.

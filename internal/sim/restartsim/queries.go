@@ -27,3 +27,8 @@ func (features) Queries() Feature {
 		},
 	}
 }
+
+// Undescribed is the feature of brokers that lack DescribeProducers.
+func (features) Undescribed() Feature {
+	return Feature{Draw: func(rng *rand.Rand, p *Program) { p.Undescribed = rng.IntN(8) == 0 }}
+}

@@ -7,8 +7,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
-	"github.com/twmb/franz-go/pkg/kversion"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/omnibus-kafka/omnibus/internal/sim/front"
 	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
@@ -24,12 +25,12 @@ func (r *rig) awaitHealth(status int, text string) {
 
 func TestAgent_ConfirmsNothingOnAClusterWithoutExactlyOnce(t *testing.T) {
 	t.Parallel()
-	cluster := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("orders", 1), kafkatest.Kfake(kfake.MaxVersions(kversion.V2_7_0())))
+	cluster := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("orders", 1), kafkatest.Kfake(kfake.MaxVersions(front.VersionsWithout(kmsg.OffsetForLeaderEpoch))))
 	r := &rig{T: t, cluster: cluster, dir: t.TempDir()}
 	r.start()
 
-	r.awaitHealth(http.StatusServiceUnavailable, "DescribeProducers")
-	if status, text := r.post("orders", "paid"); status != http.StatusServiceUnavailable || !strings.Contains(text, "DescribeProducers") {
+	r.awaitHealth(http.StatusServiceUnavailable, "OffsetForLeaderEpoch")
+	if status, text := r.post("orders", "paid"); status != http.StatusServiceUnavailable || !strings.Contains(text, "OffsetForLeaderEpoch") {
 		t.Errorf("status %d: %s: want 503 with the missing request", status, text)
 	}
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/clitest"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/doctor"
+	"github.com/omnibus-kafka/omnibus/internal/sim/front"
 	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
@@ -273,9 +274,9 @@ func brokenTopics() []broken {
 		{"a topic that this client may not read", rewritten(map[string]string{"min.insync.replicas": "2"}, func(topic *kmsg.MetadataResponseTopic) {
 			topic.AuthorizedOperations = operationDescribeOnly | 1<<kmsg.ACLOperationWrite
 		}), "rights", doctor.Note, "exactly-once delivery will not work (a journal, produce --resume and relay", "--add --allow-principal User:ANONYMOUS --operation Read --topic orders"},
-		{"brokers without DescribeProducers", func(t *testing.T) []string {
-			return []string{"-b", kafkatest.Start(t, kafkatest.Kfake(kfake.MaxVersions(kversion.V2_7_0()))).Brokers()[0]}
-		}, "exactly-once", doctor.Note, "does not support DescribeProducers: exactly-once delivery will not work", "Kafka 2.8 or newer"},
+		{"brokers without OffsetForLeaderEpoch", func(t *testing.T) []string {
+			return []string{"-b", kafkatest.Start(t, kafkatest.Kfake(kfake.MaxVersions(front.VersionsWithout(kmsg.OffsetForLeaderEpoch)))).Brokers()[0]}
+		}, "exactly-once", doctor.Note, "does not support OffsetForLeaderEpoch: exactly-once delivery will not work", "such as Apache Kafka"},
 		{"settings that this client may not read", func(t *testing.T) []string {
 			cluster := kafkatest.Start(t, kafkatest.Topic("orders", 3))
 			cluster.Fail(kmsg.DescribeConfigs, topicNotAuthorized, kafkatest.Always)

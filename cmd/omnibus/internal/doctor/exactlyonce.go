@@ -2,7 +2,6 @@ package doctor
 
 import (
 	"context"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -16,19 +15,24 @@ func (e *checker) checkExactlyOnce(context.Context) []Finding {
 	if e.cluster == nil || e.anyConnectedAddress() == "" {
 		return nil
 	}
-	for _, address := range e.reachable {
-		var lacks []string
-		for _, key := range []kmsg.Key{kmsg.DescribeProducers, kmsg.OffsetForLeaderEpoch} {
-			if conn := e.conns[address]; conn != nil && !conn.SupportsAPI(key) {
-				lacks = append(lacks, key.Name())
-			}
-		}
-		if len(lacks) > 0 {
-			return []Finding{diagnosis{
-				"the broker does not support " + strings.Join(lacks, " and ") + ": " + noExactlyOnce,
-				"for exactly-once delivery, use brokers that support DescribeProducers and OffsetForLeaderEpoch, such as Kafka 2.8 or newer",
-			}.asNote(check, address)}
-		}
+	if address := e.brokerWithout(kmsg.OffsetForLeaderEpoch); address != "" {
+		return []Finding{diagnosis{
+			"the broker does not support OffsetForLeaderEpoch: " + noExactlyOnce,
+			"for exactly-once delivery, use brokers that support it, such as Apache Kafka",
+		}.asNote(check, address)}
+	}
+	if e.brokerWithout(kmsg.DescribeProducers) != "" {
+		return []Finding{passedFinding(check, "brokers", "they support OffsetForLeaderEpoch; without DescribeProducers, a restart reads the log")}
 	}
 	return []Finding{passedFinding(check, "brokers", "they support DescribeProducers and OffsetForLeaderEpoch")}
+}
+
+// brokerWithout returns the address of a connected broker that lacks a request, or "".
+func (e *checker) brokerWithout(key kmsg.Key) string {
+	for _, address := range e.reachable {
+		if conn := e.conns[address]; conn != nil && !conn.SupportsAPI(key) {
+			return address
+		}
+	}
+	return ""
 }

@@ -7,9 +7,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
-	"github.com/twmb/franz-go/pkg/kversion"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+	"github.com/omnibus-kafka/omnibus/internal/sim/front"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
@@ -17,13 +18,13 @@ import (
 func TestResumeSendsNothingWhereNobodyCouldGoOn(t *testing.T) {
 	t.Parallel()
 	topic := kafkatest.Topic("drinks", 1)
-	old := kafkatest.Start(t, kafkatest.Nodes(1), topic, kafkatest.Kfake(kfake.MaxVersions(kversion.V2_7_0())))
+	old := kafkatest.Start(t, kafkatest.Nodes(1), topic, kafkatest.Kfake(kfake.MaxVersions(front.VersionsWithout(kmsg.OffsetForLeaderEpoch))))
 	unreadable := kafkatest.Start(t, kafkatest.Nodes(1), topic)
 	unreadable.Fail(kafkatest.DescribeProducers, kerr.TopicAuthorizationFailed.Code, kafkatest.Always)
 	path := filepath.Join(t.TempDir(), "in.txt")
 	appended(t, path, "tea\n")
 	for name, c := range map[string]*kafkatest.Cluster{
-		"does not support DescribeProducers": old, "--add --allow-principal User:ANONYMOUS --operation Read --topic drinks": unreadable,
+		"does not support OffsetForLeaderEpoch": old, "--add --allow-principal User:ANONYMOUS --operation Read --topic drinks": unreadable,
 	} {
 		for _, flags := range []string{" --resume", " --resume --follow"} {
 			r := onCluster(t, c, nil, "produce drinks "+path+flags)
