@@ -175,7 +175,6 @@ func TestWhatCannotBeReadSaysWhy(t *testing.T) {
 		"half a PKCS12": {m.pkcs12(t, pkcs12.Modern)[:100], "neither a key"},
 		"not its own":   {append(bytes.Clone(m.leaf.KeyPEM), other.leaf.CertPEM...), "does not match the private key"},
 		"PBE with 3DES": {pem.EncodeToMemory(&pem.Block{Type: "ENCRYPTED PRIVATE KEY", Bytes: oldEncryption}), "uses legacy PEM encryption"},
-		"a key alone":   {m.leaf.KeyPEM, "without a certificate"},
 	} {
 		if _, _, err := keystore.Decode(test.data, password, keyPassword); err == nil || !strings.Contains(err.Error(), test.wanted) {
 			t.Errorf("%s: %v, want %q", name, err, test.wanted)

@@ -92,6 +92,11 @@ func TestKeysForAssertions(t *testing.T) {
 			t.Errorf("%s: got %v, want %q", name, problems, test.want)
 		}
 	}
+
+	forTLS := settings(t, protocol, "SSL", keyStore, encryptedFile, "ssl.key.password", canary)
+	if _, problems, _ := resolve(t, SecurityInput{Settings: forTLS, Decode: keystore.Decode}); !strings.Contains(fmt.Sprint(problems), "with its certificate") {
+		t.Errorf("a key alone is taken for TLS: %v", problems)
+	}
 }
 
 func TestAnAssertionIsNotSentOverHTTP(t *testing.T) {

@@ -93,6 +93,7 @@ var settingAliases = map[string]string{
 	"sasl.oauthbearer.client.id":          "sasl.oauthbearer.client.credentials.client.id",
 	"sasl.oauthbearer.client.secret":      "sasl.oauthbearer.client.credentials.client.secret",
 	"sasl.oauthbearer.extensions":         "sasl.jaas.config, with extension_… among its options",
+	"sasl.oauthbearer.grant.type":         "sasl.oauthbearer.jwt.retriever.class",
 	"socket.timeout.ms":                   "request.timeout.ms",
 	"ssl.ca.pem":                          "ssl.truststore.certificates",
 	"ssl.certificate.pem":                 "ssl.keystore.certificate.chain",

@@ -76,7 +76,14 @@ func (m *Mock) Environment() []string {
 			variables = append(variables, name+"=")
 		}
 	}
-	return append(variables, "AWS_EC2_METADATA_DISABLED=true", "AWS_ENDPOINT_URL="+m.url, "AWS_REGION="+Region, "AWS_MAX_ATTEMPTS=1",
+
+	// The SDK's chain of credentials ignores AWS_ENDPOINT_URL. The proxy catches a service that is missing here.
+	for _, service := range []string{"STS", "SSO", "SSO_OIDC", "SIGNIN"} {
+		variables = append(variables, "AWS_ENDPOINT_URL_"+service+"="+m.url)
+	}
+	variables = append(variables, "HTTPS_PROXY="+m.url, "HTTP_PROXY="+m.url, "NO_PROXY=localhost")
+
+	return append(variables, "AWS_EC2_METADATA_DISABLED=true", "AWS_REGION="+Region, "AWS_MAX_ATTEMPTS=1",
 		"HOME="+m.home, "USERPROFILE="+m.home, "AWS_CONFIG_FILE="+m.path("config"), "AWS_SHARED_CREDENTIALS_FILE="+m.path("credentials"))
 }
 

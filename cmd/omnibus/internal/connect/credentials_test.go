@@ -11,8 +11,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/internal/broker"
@@ -69,6 +71,19 @@ func TestPasswordCommand_IsNoSetting(t *testing.T) {
 	}
 }
 
+// acceptOnly makes a broker accept one message of PLAIN. At a wrong password, kfake itself would close the connection without an error code.
+func acceptOnly(cluster *kfake.Cluster, message string) {
+	cluster.Control(func(request kmsg.Request) (kmsg.Response, error, bool) {
+		cluster.KeepControl()
+		response := request.ResponseKind()
+		if login, ok := request.(*kmsg.SASLAuthenticateRequest); ok && string(login.SASLAuthBytes) != message {
+			response.(*kmsg.SASLAuthenticateResponse).ErrorCode = kerr.SaslAuthenticationFailed.Code
+		}
+		isLogin := request.Key() == kmsg.SASLHandshake.Int16() || request.Key() == kmsg.SASLAuthenticate.Int16()
+		return response, nil, isLogin
+	})
+}
+
 func TestPasswordCommand_RunsAgainAfterARejection(t *testing.T) {
 	producerPing := func(t *testing.T, config omnibus.Config) error {
 		p, err := omnibus.Open(t.Context(), config)
@@ -91,7 +106,8 @@ func TestPasswordCommand_RunsAgainAfterARejection(t *testing.T) {
 	for name, ping := range map[string]func(*testing.T, omnibus.Config) error{"producer": producerPing, "franz-go": clientPing} {
 		password := writeFile(t, "old")
 		synctest.Test(t, func(t *testing.T) {
-			cluster := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.InMemory(), kafkatest.Kfake(kfake.EnableSASL(), kfake.Superuser("PLAIN", "u", "new")))
+			cluster := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.InMemory())
+			acceptOnly(cluster.Kfake(), "\x00u\x00new")
 			f, _ := factory(nil)
 			flags := Flags{
 				Brokers: cluster.Brokers()[0], Settings: []string{"security.protocol=SASL_PLAINTEXT"},
