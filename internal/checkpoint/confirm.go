@@ -147,6 +147,7 @@ func (t *Topic) confirmByChecksumsLocked(q *idempotence.StateQuery, e *idempoten
 
 			logged := e.Checksums[min(from, len(e.Checksums)):]
 			if !checksumsMatch(logged, ack.Checksums, inherited) {
+				t.dropFloorLocked(q.Partition)
 				return fmt.Errorf("partition %d of topic %s: %w", q.Partition, t.name, ErrUnconfirmed)
 			}
 		}

@@ -83,7 +83,7 @@ func (t *Topic) Recover(ctx context.Context) (*Cursor, error) {
 		return nil, &InDoubtError{Topic: t.name, ID: id, Partitions: doubts}
 	}
 
-	floors := t.findFloors(ctx, partitions, found)
+	ends := t.fetchEndOffsets(ctx, partitions, found)
 	cp.cluster.RestoreSequences(t.name, id, checkpoint.resumeSequences(found))
 
 	cp.mu.Lock()
@@ -94,7 +94,7 @@ func (t *Topic) Recover(ctx context.Context) (*Cursor, error) {
 	if t.checkpoint.Partitions == 0 {
 		t.checkpoint.Partitions = partitions
 	}
-	t.floors = floors
+	t.ends = ends
 	t.readsNextAckBack = cp.cluster.Undescribed()
 	maps.DeleteFunc(t.behind, func(partition int32, _ bool) bool {
 		return len(found[partition].logged) == 0 && found[partition].unseen == nil
@@ -164,25 +164,22 @@ func (tc *TopicCheckpoint) resumeSequences(found map[int32]logProgress) map[int3
 	return sequences
 }
 
-// findFloors returns the floor of each partition's next epochs, as far as it is known. That is the end of the log, unless a copy of the
-// source has already used these epochs: a restart that reads only from the floor on would never find them.
-func (t *Topic) findFloors(ctx context.Context, partitions int32, found map[int32]logProgress) map[int32]*int64 {
-	floors := make(map[int32]*int64)
+// fetchEndOffsets returns the end of each partition's log, as far as it is known.
+func (t *Topic) fetchEndOffsets(ctx context.Context, partitions int32, found map[int32]logProgress) map[int32]*int64 {
+	ends := make(map[int32]*int64)
 	var others []int32
 	for partition := range partitions {
-		p, known := found[partition]
-		switch {
-		case !known:
+		if p, ok := found[partition]; ok {
+			ends[partition] = &p.end
+		} else {
 			others = append(others, partition)
-		case p.unseen != errStaleCheckpoint:
-			floors[partition] = &p.end
 		}
 	}
 
 	for partition, end := range t.checkpointer.cluster.EndOffsets(ctx, t.name, others) {
-		floors[partition] = &end
+		ends[partition] = &end
 	}
-	return floors
+	return ends
 }
 
 // StaleLeaderMax is how long a broker may take to learn that it no longer leads a partition. After a pause it still names itself as

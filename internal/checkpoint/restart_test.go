@@ -14,7 +14,6 @@ import (
 type fakeCluster struct {
 	log        []string // the values of the producer's records, by sequence
 	emptyUntil time.Time
-	epoch      int16         // of the producer's last batch
 	hold       chan struct{} // if not nil, inquiries wait until it is closed
 }
 
@@ -33,7 +32,7 @@ func (c *fakeCluster) QueryLeaders(_ context.Context, _ string, _ TopicID, quest
 	if time.Now().Before(c.emptyUntil) {
 		return []idempotence.LeaderState{{Scanned: true, Loss: &idempotence.LostRange{}}}, nil
 	}
-	e := idempotence.LeaderState{KnowsProducer: true, Epoch: c.epoch, Last: int32(len(c.log)) - 1, End: int64(len(c.log))}
+	e := idempotence.LeaderState{KnowsProducer: true, Last: int32(len(c.log)) - 1, End: int64(len(c.log))}
 	if q := questions[0]; q.Locate {
 		e.Checksums = checksums(c.log[q.Acked+1:]...)
 	}
@@ -62,17 +61,27 @@ func TestALossCountsOnlyIfItLasts(t *testing.T) {
 	}
 }
 
-// Without DescribeProducers, a restart would not find the copy's epochs below the floor. It would send, be rejected, and restart for ever.
-func TestAnEpochThatACopyMayHaveUsedHasNoFloor(t *testing.T) {
-	for epoch, hasFloor := range map[int16]bool{0: true, 2: false} {
-		l := restarted(t, &fakeCluster{log: []string{"a"}, epoch: epoch})
-		if _, err := l.Topic("t").Recover(t.Context()); err != nil {
+// Without DescribeProducers, a restart would not find a copy's batches before the floor. It would send, stop, and restart for ever.
+func TestAForeignBatchDisprovesTheFloor(t *testing.T) {
+	for name, meet := range map[string]func(*Topic){
+		"the sender finds it": func(topic *Topic) { topic.StopAtUnexpectedLog(0, idempotence.ErrLateRequests) },
+		"it is read back": func(topic *Topic) {
+			topic.RecordAck(0, Ack{Epoch: 1, Count: 1, Position: 2, Checksums: checksums("b")})
+		},
+	} {
+		l := restarted(t, &fakeCluster{log: []string{"a"}})
+		topic := l.Topic("t")
+		if _, err := topic.Recover(t.Context()); err != nil {
 			t.Fatal(err)
 		}
+		topic.BeginEpoch(0, 7, 1, 2, func() {})
+		before := l.Checkpoint().Topics["t"].ByPartition[0].Floor
 
-		l.Topic("t").BeginEpoch(0, 7, 1, 2, func() {})
-		if floor := l.Checkpoint().Topics["t"].ByPartition[0].Floor; (floor != nil) != hasFloor {
-			t.Errorf("the log has epoch %d: the floor is %v", epoch, floor)
+		meet(topic)
+		l.WaitConfirmed(t.Context())
+		after := l.Checkpoint().Topics["t"].ByPartition[0].Floor
+		if before == nil || after != nil || !errors.Is(l.Err(), idempotence.ErrLateRequests) {
+			t.Errorf("%s: the floor is %v before and %v after it, and the error %v", name, before, after, l.Err())
 		}
 	}
 }

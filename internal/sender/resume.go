@@ -25,7 +25,9 @@ func (s effects) CheckpointEpoch(p *core.Partition, b *core.Batch, id idempotenc
 	})
 }
 
-func (s effects) Interrupt(_ *core.Partition, why error) { s.deps.Checkpointer.Stop(why) }
+func (s effects) Interrupt(p *core.Partition, why error) {
+	s.deps.Checkpointer.Topic(p.Topic.Name).StopAtUnexpectedLog(p.Part.Number, why)
+}
 
 // checkpointOutcome records a batch's outcome in the checkpointer. The batch must not have been released yet.
 func (s effects) checkpointOutcome(p *core.Partition, b *core.Batch, o recordbatch.Outcome) {
