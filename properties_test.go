@@ -87,7 +87,7 @@ func TestSetRefusesWhatJavaWouldAndWhatCannotWork(t *testing.T) {
 		{"sasl.mechanism", "CRAM-MD5", "SCRAM-SHA-256"},
 		{"sasl.jaas.config", "alice:hunter2", "a login module and its options"},
 		{"sasl.oauthbearer.token.endpoint.url", "ftp://idp.example/token", "an https address"},
-		{"sasl.oauthbearer.assertion.file", "/x", "KIP-1139"},
+		{"sasl.oauthbearer.assertion.algorithm", "HS256", "RS256, ES256"},
 		{"ssl.enabled.protocols", "TLSv1.1", "are insecure"},
 		{"ssl.cipher.suites", "TLS_RSA_WITH_RC4_128_SHA", "TLS_ECDHE_RSA"},
 		{"ssl.endpoint.identification.algorithm", "none", "to turn it off"},

@@ -37,8 +37,8 @@ type Database struct {
 	// PasswordCommand is --database-password-command, and IAM is --database-iam.
 	PasswordCommand string
 	IAM             bool
-	// Connect holds the flags for the connection to the cluster. IAM uses the identity of its login.
-	Connect connect.Flags
+
+	cluster *connect.Flags // IAM uses the identity of its login
 }
 
 func (d *Database) addFlags(flags *pflag.FlagSet) {
@@ -51,7 +51,8 @@ func (d *Database) addFlags(flags *pflag.FlagSet) {
 // addSubcommandFlags is addFlags for a command that needs no cluster.
 func (d *Database) addSubcommandFlags(flags *pflag.FlagSet) {
 	d.addFlags(flags)
-	flags.StringVar(&d.Connect.ConfigFile, "config", "", "the relay's settings `file`, if it names the role or the profile for --database-iam")
+	d.cluster = new(connect.Flags)
+	flags.StringVar(&d.cluster.ConfigFile, "config", "", "the relay's settings `file`, if it names the role or the profile for --database-iam")
 }
 
 // open returns a handle for the database without connecting to it. Its errors do not contain the password.

@@ -34,7 +34,7 @@ func (d *Database) passwords(f *cli.Factory) (*passwordSource, error) {
 		return nil, errors.New("--database-iam and --database-password-command cannot be used together: choose one")
 
 	case d.IAM:
-		identity, err := d.Connect.AmazonIdentity(f)
+		identity, err := d.cluster.AmazonIdentity(f)
 		if err != nil {
 			return nil, err
 		}

@@ -3,6 +3,7 @@
 package relay
 
 import (
+	"cmp"
 	"crypto/tls"
 	"database/sql"
 	"encoding/binary"
@@ -16,6 +17,7 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
 	"github.com/omnibus-kafka/omnibus/internal/sim/awsmock"
 	"github.com/omnibus-kafka/omnibus/internal/sim/mysqltest"
 	"github.com/omnibus-kafka/omnibus/internal/sim/pgtest"
@@ -26,6 +28,7 @@ import (
 func openWithoutPool(t *testing.T, d *Database) *sql.DB {
 	t.Helper()
 	d.Table = "outbox"
+	d.cluster = cmp.Or(d.cluster, new(connect.Flags))
 	db, err := d.open(&cli.Factory{Getenv: func(string) string { return "" }})
 	if err != nil {
 		t.Fatal(err)
@@ -70,7 +73,8 @@ func TestIAM_LogsInToPostgresWithTheRoleOfKafkasLogin(t *testing.T) {
 	mock.Setenv(mock.Container()...)
 	rds := mock.StartRDS("127.0.0.1:" + postgres.Port())
 	d := &Database{URL: "postgres://test@" + rds.Address + "/postgres?sslmode=verify-full&sslrootcert=" + rds.CAFile, IAM: true}
-	d.Connect.ConfigFile = file(t, []byte("security.protocol=SASL_SSL\nsasl.mechanism=AWS_MSK_IAM\n"+
+	d.cluster = new(connect.Flags)
+	d.cluster.ConfigFile = file(t, []byte("security.protocol=SASL_SSL\nsasl.mechanism=AWS_MSK_IAM\n"+
 		`sasl.jaas.config=software.amazon.msk.auth.iam.IAMLoginModule required awsRoleArn="`+awsmock.Role+`";`))
 	db := openWithoutPool(t, d)
 

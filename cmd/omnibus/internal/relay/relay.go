@@ -11,6 +11,7 @@ import (
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/observe"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/service"
 	"github.com/omnibus-kafka/omnibus/metrics"
@@ -20,6 +21,8 @@ import (
 // Options holds the command's arguments and flags.
 type Options struct {
 	Database
+	// Connect holds the flags for the connection to the cluster.
+	Connect connect.Flags
 	// OnDoubt is --on-doubt: what to do if it is unknown which rows a partition has.
 	OnDoubt string
 	// OnRefused is --on-refused: which other rows follow a rejected row to the table of rejected rows.
@@ -109,6 +112,7 @@ func Run(ctx context.Context, f *cli.Factory, o *Options) (err error) {
 	}
 	defer target.CloseAndJoinError(&err)
 	target.LogNotes(f.Logger())
+	o.cluster = &o.Connect
 	db, err := o.open(f)
 	if err != nil {
 		return err
