@@ -1,6 +1,7 @@
 package omnibus
 
 import (
+	"cmp"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -109,18 +110,18 @@ func securitySetter(name, def string) func(c *Config, value string) (string, err
 	}
 }
 
-// retrieverProperty returns the entry of the class that gets OAuth tokens. Only Kafka's own classes have an effect.
-func retrieverProperty(name string) javaProperty {
-	key := securityProperty(name, "CLASS", javaconfig.DefaultRetriever)
-	set := key.set
-	key.set = func(c *Config, class string) (string, error) {
-		if class != "" && !javaconfig.IsKafkasRetriever(class) {
-			c.java = c.java.Without(name)
-			return whyJavaLogin, nil
-		}
-		return set(c, class)
+// setRetriever sets the class that gets OAuth tokens. Only Kafka's own classes have an effect.
+func setRetriever(c *Config, class string) (note string, err error) {
+	if class != "" && !javaconfig.IsKafkasRetriever(class) {
+		class, note = "", whyJavaLogin
 	}
-	return key
+	_, err = securitySetter(javaconfig.Retriever, javaconfig.DefaultRetriever)(c, class)
+	return note, err
+}
+
+func getRetriever(s *settings) string {
+	class, _ := s.java.Lookup(javaconfig.Retriever)
+	return cmp.Or(class, javaconfig.DefaultRetriever)
 }
 
 // setLoginHandler keeps the class of a login handler if it changes the login. It returns what replaces the class, or else note.

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/javaconfig"
 )
 
 // Reasons why settings are not honoured, if several settings share a reason.
@@ -153,7 +155,7 @@ var javaProperties = []javaProperty{
 	noEffectProperty("sasl.oauthbearer.jwks.endpoint.retry.backoff.ms", "LONG", "100", whyBrokerSide),
 	noEffectProperty("sasl.oauthbearer.jwks.endpoint.url", "STRING", "null", whyBrokerSide),
 	// Kafka's JwtBearerJwtRetriever sends the assertion as the grant. Classes that are not Kafka's are ignored.
-	retrieverProperty("sasl.oauthbearer.jwt.retriever.class"),
+	{name: "sasl.oauthbearer.jwt.retriever.class", typ: "CLASS", def: javaconfig.DefaultRetriever, set: setRetriever, get: getRetriever},
 	noEffectProperty("sasl.oauthbearer.jwt.validator.class", "CLASS", "org.apache.kafka.common.security.oauthbearer.DefaultJwtValidator", whyBrokerSide),
 	// The scope to request.
 	securityProperty("sasl.oauthbearer.scope", "STRING", "null"),

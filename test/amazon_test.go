@@ -21,7 +21,7 @@ import (
 // web identity. The relay has a container's role, with which it assumes another. Keys last a fifth of the run.
 func TestAgentAndRelayRenewTheirKeysOfAWS(t *testing.T) {
 	t.Parallel()
-	kafka := realKafka(t)
+	kafka := kafkatest.StartKafka(t, 1)
 	lasts, err := time.ParseDuration(cmp.Or(os.Getenv("OMNIBUS_RENEWAL_TIME"), "50s"))
 	if err != nil {
 		t.Fatal(err)

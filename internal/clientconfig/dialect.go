@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/omnibus-kafka/omnibus/internal/javaconfig"
 )
@@ -68,17 +69,17 @@ type Result struct {
 }
 
 // rpkKey matches a line that only files of rpk have.
-var rpkKey = regexp.MustCompile(`(?m)^(profiles|current_profile|kafka_api|rpk):(\s|$)`)
+var rpkKey = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?m)^(profiles|current_profile|kafka_api|rpk):(\s|$)`) })
 
 // loginSettings are librdkafka's names that files for Java's client may have too. omnibus accepts them there.
 var loginSettings = []string{"sasl.username", "sasl.password", "sasl.mechanisms"}
 
 // securityName matches the names of settings for logins and TLS.
-var securityName = regexp.MustCompile(`(^|\.)(sasl|ssl|https)\.`)
+var securityName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(^|\.)(sasl|ssl|https)\.`) })
 
 // Detect detects the dialect of a file from its text. certain reports whether the file also shows whose partitioner applies.
 func (n JavaNames) Detect(text string) (d Dialect, certain bool, err error) {
-	if rpkKey.MatchString(text) {
+	if rpkKey().MatchString(text) {
 		return Rpk, true, nil
 	}
 	if err := checkUnsupportedFormat(text); err != nil {
@@ -117,7 +118,7 @@ func (n JavaNames) Detect(text string) (d Dialect, certain bool, err error) {
 // because adding one must not move keys. Nor is a setting that a Java file may have, because the library uses Java's partitioner with
 // that file.
 func (n JavaNames) impliesLibrdkafkaPartitioner(line javaconfig.Line) bool {
-	return !securityName.MatchString(line.Name) && javaconfig.SettingOwner(line.Name) == "" && !n.Ignores(line.Name, line.Value)
+	return !securityName().MatchString(line.Name) && javaconfig.SettingOwner(line.Name) == "" && !n.Ignores(line.Name, line.Value)
 }
 
 // isLibrdkafkaOnly reports whether a name that both dialects have has a value that only librdkafka accepts.

@@ -14,6 +14,7 @@ import (
 	"runtime"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -132,7 +133,7 @@ func tokenFileSource(path string) secretSource {
 }
 
 // driveLetterPattern matches the beginning of a path with a drive letter in a URL.
-var driveLetterPattern = regexp.MustCompile(`^/*([A-Za-z]:)`)
+var driveLetterPattern = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^/*([A-Za-z]:)`) })
 
 // fileURLPath returns the path in a valid file URL. On Windows it may have a drive letter or a server.
 func fileURLPath(address string, windows bool) string {
@@ -145,7 +146,7 @@ func fileURLPath(address string, windows bool) string {
 	if parsed.Host != "" && parsed.Host != "localhost" {
 		path = "//" + parsed.Host + path
 	}
-	return driveLetterPattern.ReplaceAllString(path, "$1")
+	return driveLetterPattern().ReplaceAllString(path, "$1")
 }
 
 // providerSource returns the source of an identity provider's tokens.

@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 )
 
 const (
@@ -20,7 +21,7 @@ const (
 )
 
 // referencePattern matches ${provider:key} or ${provider:path:key}, like Kafka's ConfigTransformer.
-var referencePattern = regexp.MustCompile(`\$\{([^}]*?):(?:([^}]*?):)?([^}]*?)\}`)
+var referencePattern = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`\$\{([^}]*?):(?:([^}]*?):)?([^}]*?)\}`) })
 
 // Providers look up values outside of the configuration (KIP-297): in the environment, in .properties files, or in the files of
 // a directory.
@@ -83,19 +84,19 @@ func newProvider(name string, settings map[string]Line) (p provider, err error) 
 // HasReference reports whether the text refers to a provider's values. If no provider is configured it returns false, because Kafka
 // then uses ${…} literally.
 func (p *Providers) HasReference(text string) bool {
-	return len(p.byName) > 0 && referencePattern.MatchString(text)
+	return len(p.byName) > 0 && referencePattern().MatchString(text)
 }
 
 // LooksLikeReference reports whether the text has the form of a reference, although no provider is configured.
 func (p *Providers) LooksLikeReference(text string) bool {
-	return len(p.byName) == 0 && referencePattern.MatchString(text)
+	return len(p.byName) == 0 && referencePattern().MatchString(text)
 }
 
 // Expand replaces references by their current values. Errors never contain a value.
 func (p *Providers) Expand(text string) (string, error) {
 	var errs []error
-	expanded := referencePattern.ReplaceAllStringFunc(text, func(found string) string {
-		parts := referencePattern.FindStringSubmatch(found)
+	expanded := referencePattern().ReplaceAllStringFunc(text, func(found string) string {
+		parts := referencePattern().FindStringSubmatch(found)
 		value, err := p.lookup(parts[1], parts[2], parts[3])
 		if err != nil {
 			errs = append(errs, fmt.Errorf("%s: %w", found, err))
@@ -108,7 +109,7 @@ func (p *Providers) Expand(text string) (string, error) {
 // Files returns the files with the values that the text refers to.
 func (p *Providers) Files(text string) []string {
 	var files []string
-	for _, parts := range referencePattern.FindAllStringSubmatch(text, -1) {
+	for _, parts := range referencePattern().FindAllStringSubmatch(text, -1) {
 		switch from, path := p.byName[parts[1]], parts[2]; {
 		case path == "" || from.class == "EnvVarConfigProvider" || from.class == "":
 		case from.class == "DirectoryConfigProvider":

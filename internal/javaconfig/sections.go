@@ -5,10 +5,11 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 )
 
 // sectionHeader matches a line that begins a section, as in INI files.
-var sectionHeader = regexp.MustCompile(`^[ \t\f]*\[[ \t]*([^\[\]=]*?)[ \t]*\][ \t]*(?:[#;].*)?$`)
+var sectionHeader = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[ \t\f]*\[[ \t]*([^\[\]=]*?)[ \t]*\][ \t]*(?:[#;].*)?$`) })
 
 // Names of sections with settings for producers, and of sections for other programs.
 var (
@@ -30,7 +31,7 @@ func FilterProducerSections(text string) (producers string, notes []LineNote, er
 	headers := make(map[int]string) // by line index
 	var unknown []string
 	for i, line := range lines {
-		found := sectionHeader.FindStringSubmatch(line)
+		found := sectionHeader().FindStringSubmatch(line)
 		if found == nil || i > 0 && hasLineContinuation(lines[i-1]) {
 			continue
 		}

@@ -199,7 +199,7 @@ func checkEndpoint(text string) error {
 	case err != nil || endpoint.User != nil:
 		return errors.New("an address without user and password, such as https://idp.example/oauth2/token")
 	case (endpoint.Scheme == "https" || endpoint.Scheme == "http") && endpoint.Host != "",
-		endpoint.Scheme == "file" && (endpoint.Path != "" || driveLetterPattern.MatchString(endpoint.Opaque)):
+		endpoint.Scheme == "file" && (endpoint.Path != "" || driveLetterPattern().MatchString(endpoint.Opaque)):
 		return nil
 	}
 	return errors.New("an https address, or file:///… with a token")

@@ -20,6 +20,7 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/spf13/pflag"
 
@@ -237,10 +238,13 @@ func (f *Flags) settingNote(name, value, note string) string {
 	return SettingNote(name, value, note)
 }
 
+// knownSettings returns all settings with their defaults. Each start asks for them several times. The result is read-only.
+var knownSettings = sync.OnceValue(omnibus.Config{}.Properties)
+
 // envSettings returns the settings from the environment. An empty variable counts as unset.
 func envSettings(getenv func(string) string) []Setting {
 	var settings []Setting
-	for _, property := range (omnibus.Config{}).Properties() {
+	for _, property := range knownSettings() {
 		name := EnvVar(property.Name)
 		if value := getenv(name); value != "" {
 			settings = append(settings, Setting{Name: property.Name, Value: value, Origin: name})
@@ -267,7 +271,7 @@ func EnvVar(setting string) string {
 func ReadsVariable(name string) bool {
 	own := []string{brokersVariable, configVariable, dialectVariable, userVariable, passwordVariable, commandVariable, tlsVariable, caVariable, keyStoreVariable}
 	return slices.Contains(own, name) ||
-		slices.ContainsFunc((omnibus.Config{}).Properties(), func(p omnibus.Property) bool { return EnvVar(p.Name) == name })
+		slices.ContainsFunc(knownSettings(), func(p omnibus.Property) bool { return EnvVar(p.Name) == name })
 }
 
 // LogNotes logs the notes as warnings.

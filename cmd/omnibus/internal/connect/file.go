@@ -25,7 +25,7 @@ var kcatNames = regexp.MustCompile(`(?i)kcat|kafkacat|rdkafka`)
 // javaNames returns the names of the library's settings.
 func javaNames() clientconfig.JavaNames {
 	names := make(clientconfig.JavaNames)
-	for _, p := range (omnibus.Config{}).Properties() {
+	for _, p := range knownSettings() {
 		names[p.Name] = p.Field
 	}
 	return names

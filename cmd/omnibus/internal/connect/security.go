@@ -59,7 +59,7 @@ func isSecret(name string) bool {
 	case "ssl.truststore.certificates", "ssl.keystore.certificate.chain":
 		return false
 	}
-	return slices.ContainsFunc(omnibus.Config{}.Properties(), func(p omnibus.Property) bool { return p.Name == name && p.Type == "PASSWORD" })
+	return slices.ContainsFunc(knownSettings(), func(p omnibus.Property) bool { return p.Name == name && p.Type == "PASSWORD" })
 }
 
 // holdsSecret reports whether a configuration contains a secret.

@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -56,19 +57,19 @@ func requireTLS(_ context.Context, _ pgconn.ConnectionInfo, conn net.Conn) (net.
 
 var (
 	// postgresURL splits a URL into the part up to the user's @, the hosts with the database, and the parameters.
-	postgresURL = regexp.MustCompile(`(?s)^(postgres(?:ql)?://(?:[^@/]*@)?)([^?]*)\??(.*)$`)
+	postgresURL = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?s)^(postgres(?:ql)?://(?:[^@/]*@)?)([^?]*)\??(.*)$`) })
 	// keywordValue matches one of libpq's key=value pairs.
-	keywordValue = regexp.MustCompile(`(?s)([^\s=]+)\s*=\s*('(?:\\.|[^\\'])*'|(?:\\.|\S)*)`)
+	keywordValue = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?s)([^\s=]+)\s*=\s*('(?:\\.|[^\\'])*'|(?:\\.|\S)*)`) })
 )
 
 // translateAddress replaces the parameters of libpq that pgx does not know, and adds the relay's own.
 func translateAddress(address string) (string, error) {
-	url := postgresURL.FindStringSubmatch(address)
+	url := postgresURL().FindStringSubmatch(address)
 	if url == nil {
 		if strings.Contains(address, "://") && !strings.Contains(strings.Split(address, "://")[0], "=") {
 			return "", errAddress
 		}
-		return "client_encoding=UTF8 fallback_application_name='omnibus relay' " + keywordValue.ReplaceAllStringFunc(address, translateParameter), nil
+		return "client_encoding=UTF8 fallback_application_name='omnibus relay' " + keywordValue().ReplaceAllStringFunc(address, translateParameter), nil
 	}
 	if strings.Contains(url[2], "@") { // the rest of a password would appear in errors, as a host or a database
 		return "", errAddress
