@@ -37,10 +37,10 @@ func TestResume_WithoutDescribeProducersWhileAFollowerIsPaused(t *testing.T) {
 			lines++
 		}
 	}
-	args := []string{"produce", topic, file.Name(), "--resume", "--brokers", strings.Join(hiding.Brokers(), ",")}
+	args := []string{"produce", topic, file.Name(), "--resume", "--follow", "--brokers", strings.Join(hiding.Brokers(), ",")}
 	start := func() *runningCommand {
 		addLines()
-		return startCommand(t, nil, append(args, "--follow")...)
+		return startCommand(t, nil, args...)
 	}
 	killSoon := func(c *runningCommand) {
 		time.Sleep(time.Duration(100+random.IntN(1500)) * time.Millisecond)
@@ -69,7 +69,8 @@ func TestResume_WithoutDescribeProducersWhileAFollowerIsPaused(t *testing.T) {
 		kafka.WaitInSync(topic)
 	}
 
-	mustRunCommand(t, nil, args...)
+	start()
+	testutil.Eventually(t, "the topic has all lines", func() bool { return countRecords(t, kafka, topic) >= lines })
 	readsWhole(t, kafka, topic, lines)
 	t.Logf("%d lines, %d kills", lines, 3*rounds)
 }
