@@ -69,7 +69,9 @@ type Result struct {
 }
 
 // rpkKey matches a line that only files of rpk have.
-var rpkKey = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?m)^(profiles|current_profile|kafka_api|rpk):(\s|$)`) })
+var rpkKey = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`(?m)^(profiles|current_profile|kafka_api|rpk):(\s|$)`)
+})
 
 // loginSettings are librdkafka's names that files for Java's client may have too. omnibus accepts them there.
 var loginSettings = []string{"sasl.username", "sasl.password", "sasl.mechanisms"}

@@ -9,7 +9,9 @@ import (
 )
 
 // sectionHeader matches a line that begins a section, as in INI files.
-var sectionHeader = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[ \t\f]*\[[ \t]*([^\[\]=]*?)[ \t]*\][ \t]*(?:[#;].*)?$`) })
+var sectionHeader = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^[ \t\f]*\[[ \t]*([^\[\]=]*?)[ \t]*\][ \t]*(?:[#;].*)?$`)
+})
 
 // Names of sections with settings for producers, and of sections for other programs.
 var (

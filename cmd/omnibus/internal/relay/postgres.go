@@ -57,9 +57,13 @@ func requireTLS(_ context.Context, _ pgconn.ConnectionInfo, conn net.Conn) (net.
 
 var (
 	// postgresURL splits a URL into the part up to the user's @, the hosts with the database, and the parameters.
-	postgresURL = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?s)^(postgres(?:ql)?://(?:[^@/]*@)?)([^?]*)\??(.*)$`) })
+	postgresURL = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`(?s)^(postgres(?:ql)?://(?:[^@/]*@)?)([^?]*)\??(.*)$`)
+	})
 	// keywordValue matches one of libpq's key=value pairs.
-	keywordValue = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?s)([^\s=]+)\s*=\s*('(?:\\.|[^\\'])*'|(?:\\.|\S)*)`) })
+	keywordValue = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`(?s)([^\s=]+)\s*=\s*('(?:\\.|[^\\'])*'|(?:\\.|\S)*)`)
+	})
 )
 
 // translateAddress replaces the parameters of libpq that pgx does not know, and adds the relay's own.
