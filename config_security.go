@@ -1,6 +1,7 @@
 package omnibus
 
 import (
+	"cmp"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -11,6 +12,13 @@ import (
 
 	"github.com/omnibus-kafka/omnibus/internal/javaconfig"
 )
+
+func init() {
+	javaconfig.SetHelpers = func(config any, h javaconfig.Helpers) {
+		c := config.(*Config)
+		c.java = c.java.WithHelpers(h)
+	}
+}
 
 // Security returns the TLS configuration and the SASL mechanism for connections to the cluster, so that another client
 // can use them. They combine Config.TLS and Config.SASL with the settings that have Java names. Either is nil if the
@@ -100,6 +108,20 @@ func securitySetter(name, def string) func(c *Config, value string) (string, err
 		c.java = next
 		return "", nil
 	}
+}
+
+// setRetriever sets the class that gets OAuth tokens. Only Kafka's own classes have an effect.
+func setRetriever(c *Config, class string) (note string, err error) {
+	if class != "" && !javaconfig.IsKafkasRetriever(class) {
+		class, note = "", whyJavaLogin
+	}
+	_, err = securitySetter(javaconfig.Retriever, javaconfig.DefaultRetriever)(c, class)
+	return note, err
+}
+
+func getRetriever(s *settings) string {
+	class, _ := s.java.Lookup(javaconfig.Retriever)
+	return cmp.Or(class, javaconfig.DefaultRetriever)
 }
 
 // setLoginHandler keeps the class of a login handler if it changes the login. It returns what replaces the class, or else note.

@@ -21,6 +21,8 @@ type Cluster interface {
 	TopicIDs(ctx context.Context, names []string) (ids map[string]TopicID, missing map[string]bool, err error)
 	// CheckSupport returns an error if the topic's leaders do not support QueryLeaders.
 	CheckSupport(ctx context.Context, topic string) error
+	// Undescribed reports whether a leader has not answered DescribeProducers in a query so far.
+	Undescribed() bool
 	// EndOffsets returns the end offsets of those partitions whose leaders respond at once.
 	EndOffsets(ctx context.Context, topic string, partitions []int32) map[int32]int64
 	// QueryLeaders returns the leaders' evidence for each query. It fills in the topic and the leader epochs.
@@ -93,6 +95,7 @@ func (t *Topic) Recover(ctx context.Context) (*Cursor, error) {
 		t.checkpoint.Partitions = partitions
 	}
 	t.ends = ends
+	t.readsNextAckBack = cp.cluster.Undescribed()
 	maps.DeleteFunc(t.behind, func(partition int32, _ bool) bool {
 		return len(found[partition].logged) == 0 && found[partition].unseen == nil
 	})

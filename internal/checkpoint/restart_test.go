@@ -20,6 +20,7 @@ type fakeCluster struct {
 func (*fakeCluster) ID(context.Context) (string, error)                                     { return "", nil }
 func (*fakeCluster) Topic(context.Context, string) (TopicID, int32, error)                  { return TopicID{}, 1, nil }
 func (*fakeCluster) CheckSupport(context.Context, string) error                             { return nil }
+func (*fakeCluster) Undescribed() bool                                                      { return false }
 func (*fakeCluster) EndOffsets(context.Context, string, []int32) map[int32]int64            { return nil }
 func (*fakeCluster) RestoreSequences(string, TopicID, map[int32]*idempotence.SequenceState) {}
 func (*fakeCluster) RenewSequences(string, TopicID, int32, bool)                            {}
@@ -31,7 +32,7 @@ func (c *fakeCluster) QueryLeaders(_ context.Context, _ string, _ TopicID, quest
 	if time.Now().Before(c.emptyUntil) {
 		return []idempotence.LeaderState{{Scanned: true, Loss: &idempotence.LostRange{}}}, nil
 	}
-	e := idempotence.LeaderState{KnowsProducer: true, Last: int32(len(c.log)) - 1}
+	e := idempotence.LeaderState{KnowsProducer: true, Last: int32(len(c.log)) - 1, End: int64(len(c.log))}
 	if q := questions[0]; q.Locate {
 		e.Checksums = checksums(c.log[q.Acked+1:]...)
 	}
@@ -57,6 +58,31 @@ func TestALossCountsOnlyIfItLasts(t *testing.T) {
 				t.Errorf("the log is empty for %v: %v", lasts, err)
 			}
 		})
+	}
+}
+
+// Without DescribeProducers, a restart would not find a copy's batches before the floor. It would send, stop, and restart for ever.
+func TestAForeignBatchDisprovesTheFloor(t *testing.T) {
+	for name, meet := range map[string]func(*Topic){
+		"the sender finds it": func(topic *Topic) { topic.StopAtUnexpectedLog(0, idempotence.ErrLateRequests) },
+		"it is read back": func(topic *Topic) {
+			topic.RecordAck(0, Ack{Epoch: 1, Count: 1, Position: 2, Checksums: checksums("b")})
+		},
+	} {
+		l := restarted(t, &fakeCluster{log: []string{"a"}})
+		topic := l.Topic("t")
+		if _, err := topic.Recover(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		topic.BeginEpoch(0, 7, 1, 2, func() {})
+		before := l.Checkpoint().Topics["t"].ByPartition[0].Floor
+
+		meet(topic)
+		l.WaitConfirmed(t.Context())
+		after := l.Checkpoint().Topics["t"].ByPartition[0].Floor
+		if before == nil || after != nil || !errors.Is(l.Err(), idempotence.ErrLateRequests) {
+			t.Errorf("%s: the floor is %v before and %v after it, and the error %v", name, before, after, l.Err())
+		}
 	}
 }
 

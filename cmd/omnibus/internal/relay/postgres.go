@@ -2,13 +2,16 @@ package relay
 
 import (
 	"context"
+	"crypto/tls"
 	"database/sql"
 	"errors"
 	"fmt"
 	"net"
 	"os"
 	"regexp"
+	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -22,7 +25,7 @@ var errAddress = errors.New("DATABASE is neither a URL (postgres://user@host/nam
 
 // openPostgres returns a handle for a database without connecting to it. pgx reads the address, the service file and the
 // environment as libpq does, and rejects a demand that it cannot meet.
-func openPostgres(address string) (*sql.DB, error) {
+func openPostgres(address string, passwords *passwordSource) (*sql.DB, error) {
 	address, err := translateAddress(address)
 	if err != nil {
 		return nil, err
@@ -33,24 +36,44 @@ func openPostgres(address string) (*sql.DB, error) {
 	}
 	// Behind a pooler, the next transaction would not find a named statement.
 	options := pgx.ConnectOptions2{DefaultQueryExecMode: new(pgx.QueryExecModeDescribeExec)}
-	return stdlib.OpenDB2(address, stdlib.Options2{Connection: options}), nil
+	if passwords != nil {
+		options.PasswordProvider = func(ctx context.Context, to pgconn.ConnectionInfo) (string, error) {
+			return passwords.get(ctx, net.JoinHostPort(to.Host, strconv.Itoa(int(to.Port))), to.User)
+		}
+		if passwords.iam {
+			options.AfterNetConnect = requireTLS
+		}
+	}
+	return openDB(stdlib.GetConnector2(address, stdlib.Options2{Connection: options}), passwords), nil
+}
+
+// requireTLS ends a connection without TLS before its login.
+func requireTLS(_ context.Context, _ pgconn.ConnectionInfo, conn net.Conn) (net.Conn, error) {
+	if _, secured := conn.(*tls.Conn); !secured {
+		return nil, errIAMNeedsTLS
+	}
+	return conn, nil
 }
 
 var (
 	// postgresURL splits a URL into the part up to the user's @, the hosts with the database, and the parameters.
-	postgresURL = regexp.MustCompile(`(?s)^(postgres(?:ql)?://(?:[^@/]*@)?)([^?]*)\??(.*)$`)
+	postgresURL = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`(?s)^(postgres(?:ql)?://(?:[^@/]*@)?)([^?]*)\??(.*)$`)
+	})
 	// keywordValue matches one of libpq's key=value pairs.
-	keywordValue = regexp.MustCompile(`(?s)([^\s=]+)\s*=\s*('(?:\\.|[^\\'])*'|(?:\\.|\S)*)`)
+	keywordValue = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`(?s)([^\s=]+)\s*=\s*('(?:\\.|[^\\'])*'|(?:\\.|\S)*)`)
+	})
 )
 
 // translateAddress replaces the parameters of libpq that pgx does not know, and adds the relay's own.
 func translateAddress(address string) (string, error) {
-	url := postgresURL.FindStringSubmatch(address)
+	url := postgresURL().FindStringSubmatch(address)
 	if url == nil {
 		if strings.Contains(address, "://") && !strings.Contains(strings.Split(address, "://")[0], "=") {
 			return "", errAddress
 		}
-		return "client_encoding=UTF8 fallback_application_name='omnibus relay' " + keywordValue.ReplaceAllStringFunc(address, translateParameter), nil
+		return "client_encoding=UTF8 fallback_application_name='omnibus relay' " + keywordValue().ReplaceAllStringFunc(address, translateParameter), nil
 	}
 	if strings.Contains(url[2], "@") { // the rest of a password would appear in errors, as a host or a database
 		return "", errAddress

@@ -112,7 +112,8 @@ func Run(ctx context.Context, f *cli.Factory, o *Options) (err error) {
 	}
 	defer target.CloseAndJoinError(&err)
 	target.LogNotes(f.Logger())
-	db, err := o.open()
+	o.cluster = &o.Connect
+	db, err := o.open(f)
 	if err != nil {
 		return err
 	}
