@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"sync/atomic"
 	"time"
 
@@ -18,12 +19,12 @@ import (
 )
 
 // Journal stores records until Kafka has them. Package journal stores them on disk, package sqloutbox in a database
-// table.
+// table. Programs cannot write a journal of their own: [Open] accepts only what these packages open.
 type Journal interface {
 	// Validate returns the error that Config.Validate should report. It does not access the disk.
 	Validate() error
 	// Open opens the journal for one producer, which closes it.
-	Open() (forwarder.Source, error)
+	Open() (io.Closer, error)
 }
 
 // journalProducer is the part of a producer with Config.Journal. Callers append records to the journal, and the forwarder sends them and
@@ -39,10 +40,15 @@ type journalProducer struct {
 
 // openJournal opens the journal, and starts to send its records.
 func (p *Producer) openJournal(ctx context.Context) error {
-	source, err := p.settings.Journal.Open()
+	opened, err := p.settings.Journal.Open()
 	if err != nil {
 		return fmt.Errorf("Config.Journal: %w", err)
 	}
+	source, ok := opened.(forwarder.Source)
+	if !ok {
+		return fmt.Errorf("Config.Journal opens a %T: want a journal of package journal", opened)
+	}
+
 	j := &journalProducer{producer: p, source: source}
 	p.journal = j
 	if j.disk, _ = source.(*journalsource.Source); j.disk != nil {

@@ -9,10 +9,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"path/filepath"
 	"time"
 
-	"github.com/omnibus-kafka/omnibus/internal/forwarder"
 	"github.com/omnibus-kafka/omnibus/internal/journal"
 	"github.com/omnibus-kafka/omnibus/internal/journalsource"
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
@@ -58,7 +58,7 @@ func (j *Journal) Validate() error {
 }
 
 // Open is called by omnibus.Open.
-func (j *Journal) Open() (forwarder.Source, error) {
+func (j *Journal) Open() (io.Closer, error) {
 	if err := journal.CheckNoForeignFiles(j.Dir); err != nil {
 		return nil, err
 	}

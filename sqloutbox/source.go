@@ -2,6 +2,7 @@ package sqloutbox
 
 import (
 	"context"
+	"io"
 	"slices"
 
 	"github.com/omnibus-kafka/omnibus"
@@ -22,8 +23,8 @@ func (q *queue) openProducer(ctx context.Context, config omnibus.Config) (*omnib
 // queueJournal is the omnibus.Journal of the relay's producer.
 type queueJournal struct{ source *queue }
 
-func (queueJournal) Validate() error                   { return nil }
-func (j queueJournal) Open() (forwarder.Source, error) { return j.source, nil }
+func (queueJournal) Validate() error            { return nil }
+func (j queueJournal) Open() (io.Closer, error) { return j.source, nil }
 
 func (q *queue) Traits() forwarder.Traits {
 	return forwarder.Traits{Resend: q.resend, ResendOption: "omnibus relay --on-doubt again (Relay.Again)", HoldsKeys: q.held != nil}

@@ -33,6 +33,27 @@ func TestPublicAPI(t *testing.T) {
 	CheckAPIBaseline(t, filepath.Join(root(t), "api"), "next.txt", lines, *update)
 }
 
+// A program cannot name such a type, and no record would show when it changes.
+func TestNoExportedSignatureHasAnInternalType(t *testing.T) {
+	for _, s := range sources(t) {
+		if !public(s.dir()) {
+			continue
+		}
+		for name, imported := range s.imports() {
+			if !strings.HasPrefix(imported, modulePath+"/internal/") {
+				continue
+			}
+
+			typeOfPackage := regexp.MustCompile(`\b` + name + `\.[A-Z]`)
+			for _, line := range surface([]*source{s}) {
+				if typeOfPackage.MatchString(line) {
+					t.Errorf("%s: %s has a type of %s", s.path, line, imported)
+				}
+			}
+		}
+	}
+}
+
 // unseen matches lines whose type has further names that surface does not list: an alias, or an embedded type other than
 // an exported one of the same package.
 var unseen = regexp.MustCompile(`^\S+ type (\S+ = |.* struct, embedded \*?([a-z]|\w+\.))`)

@@ -3,6 +3,7 @@ package producertest
 import (
 	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"strings"
 	"syscall"
@@ -10,7 +11,6 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus"
-	"github.com/omnibus-kafka/omnibus/internal/forwarder"
 	stored "github.com/omnibus-kafka/omnibus/internal/journal"
 	"github.com/omnibus-kafka/omnibus/internal/journalsource"
 	"github.com/omnibus-kafka/omnibus/internal/sim/disk"
@@ -33,7 +33,7 @@ func newSmallDisk(spill bool) smallDisk {
 
 func (d smallDisk) Validate() error { return nil }
 
-func (d smallDisk) Open() (forwarder.Source, error) { return journalsource.Open("journal", d.options) }
+func (d smallDisk) Open() (io.Closer, error) { return journalsource.Open("journal", d.options) }
 
 // TestAJournalGoesOnWhenItsDiskHasRoomAgain runs with a disk that becomes full after each possible number of
 // operations.

@@ -21,7 +21,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/omnibus-kafka/omnibus"
-	"github.com/omnibus-kafka/omnibus/internal/forwarder"
 	stored "github.com/omnibus-kafka/omnibus/internal/journal"
 	"github.com/omnibus-kafka/omnibus/internal/journalsource"
 	"github.com/omnibus-kafka/omnibus/internal/sim"
@@ -134,7 +133,7 @@ type livesJournal struct {
 
 func (j *livesJournal) Validate() error { return nil }
 
-func (j *livesJournal) Open() (forwarder.Source, error) {
+func (j *livesJournal) Open() (io.Closer, error) {
 	o := stored.Options{
 		SegmentBytes: 700, TailBytes: 1 << 18, Generations: true, Files: j.disk, Lock: j.disk.Lock, Resend: j.again,
 		SpillAfter: j.life.SpillAfter,

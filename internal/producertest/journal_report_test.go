@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"os"
 	"slices"
@@ -16,7 +17,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/omnibus-kafka/omnibus"
-	"github.com/omnibus-kafka/omnibus/internal/forwarder"
 	stored "github.com/omnibus-kafka/omnibus/internal/journal"
 	"github.com/omnibus-kafka/omnibus/internal/journalsource"
 	"github.com/omnibus-kafka/omnibus/internal/sim"
@@ -46,7 +46,7 @@ func (d *fullDisk) Open(path string, flag int) (stored.File, error) {
 // onDisk is a journal on a fullDisk.
 type onDisk struct{ *fullDisk }
 
-func (d onDisk) Open() (forwarder.Source, error) {
+func (d onDisk) Open() (io.Closer, error) {
 	return journalsource.Open("journal", stored.Options{Files: d.fullDisk, Lock: d.Lock})
 }
 

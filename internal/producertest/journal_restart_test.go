@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -376,9 +377,12 @@ type leakyJournal struct {
 	passed uint64
 }
 
-func (j *leakyJournal) Open() (forwarder.Source, error) {
+func (j *leakyJournal) Open() (io.Closer, error) {
 	queue, err := j.Journal.Open()
-	return &leakyQueue{queue, j.passed}, err
+	if err != nil {
+		return nil, err
+	}
+	return &leakyQueue{queue.(forwarder.Source), j.passed}, nil
 }
 
 type leakyQueue struct {

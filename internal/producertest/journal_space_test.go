@@ -3,6 +3,7 @@ package producertest
 import (
 	"errors"
 	"fmt"
+	"io"
 	"math"
 	"os"
 	"path/filepath"
@@ -103,9 +104,9 @@ func TestJournal_ARejectedRecordMakesItSpillNothing(t *testing.T) {
 // bareLog hides that a journal can be compacted, so that it is left as versions without compaction left it.
 type bareLog struct{ smallDisk }
 
-func (d bareLog) Open() (forwarder.Source, error) {
+func (d bareLog) Open() (io.Closer, error) {
 	queue, err := d.smallDisk.Open()
-	return struct{ forwarder.Source }{queue}, err
+	return struct{ forwarder.Source }{queue.(forwarder.Source)}, err
 }
 
 // No mark changes after such a start.

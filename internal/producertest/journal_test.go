@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"net"
 	"os"
@@ -15,7 +16,6 @@ import (
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
-	"github.com/omnibus-kafka/omnibus/internal/forwarder"
 	stored "github.com/omnibus-kafka/omnibus/internal/journal"
 	"github.com/omnibus-kafka/omnibus/internal/journalsource"
 	"github.com/omnibus-kafka/omnibus/internal/sim"
@@ -337,7 +337,7 @@ type slowDisk struct {
 	files *disk.Disk
 }
 
-func (s slowDisk) Open() (forwarder.Source, error) {
+func (s slowDisk) Open() (io.Closer, error) {
 	return journalsource.Open("journal", stored.Options{TailBytes: 4000, Files: s.files, Lock: s.files.Lock})
 }
 

@@ -3,6 +3,7 @@ package producertest
 import (
 	"context"
 	"fmt"
+	"io"
 	"testing"
 	"time"
 
@@ -22,12 +23,12 @@ type pausingJournal struct {
 	pause func()
 }
 
-func (j *pausingJournal) Open() (forwarder.Source, error) {
+func (j *pausingJournal) Open() (io.Closer, error) {
 	queue, err := j.Journal.Open()
 	if err != nil {
 		return nil, err
 	}
-	return &pausingQueue{queue, j}, nil
+	return &pausingQueue{queue.(forwarder.Source), j}, nil
 }
 
 type pausingQueue struct {

@@ -42,7 +42,7 @@ type offline struct {
 }
 
 func (o *offline) Validate() error { return nil }
-func (o *offline) Open() (_ forwarder.Source, err error) {
+func (o *offline) Open() (_ io.Closer, err error) {
 	o.queue, err = journalsource.Open("journal", stored.Options{Files: o.disk})
 	return o.queue, err
 }

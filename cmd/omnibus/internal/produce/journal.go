@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"sync"
@@ -16,7 +17,6 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
-	"github.com/omnibus-kafka/omnibus/internal/forwarder"
 	"github.com/omnibus-kafka/omnibus/internal/idempotence"
 	stored "github.com/omnibus-kafka/omnibus/internal/journal"
 	"github.com/omnibus-kafka/omnibus/internal/journalsource"
@@ -102,7 +102,7 @@ type checkedJournal struct {
 }
 
 // Open implements omnibus.Journal.
-func (j *checkedJournal) Open() (forwarder.Source, error) {
+func (j *checkedJournal) Open() (io.Closer, error) {
 	source, err := j.Journal.Open()
 	if err == nil {
 		j.source = source.(*journalsource.Source)

@@ -2,10 +2,10 @@ package intake
 
 import (
 	"context"
+	"io"
 	"sync"
 
 	"github.com/omnibus-kafka/omnibus"
-	"github.com/omnibus-kafka/omnibus/internal/forwarder"
 	"github.com/omnibus-kafka/omnibus/internal/journalsource"
 )
 
@@ -18,7 +18,7 @@ type Journal struct {
 }
 
 // Open implements omnibus.Journal.
-func (j *Journal) Open() (forwarder.Source, error) {
+func (j *Journal) Open() (io.Closer, error) {
 	source, err := j.Journal.Open()
 	if err == nil {
 		j.source = source.(*journalsource.Source)
