@@ -93,7 +93,7 @@ func takeFirstIDs(t *testing.T, target *registry.Client) {
 
 // samplesWithReferences writes Avro and JSON whose schema refers to another. That will have a higher version in the target.
 func samplesWithReferences(t *testing.T, source, target *registry.Client, topic string, place registry.Option) []sample {
-	const value = `{"price":{"units":7}}`
+	const value = `{"price":{"units":1234567890123}}` // the Python client rejects less than six bytes, also without a frame
 	var all []sample
 	for kind, texts := range map[string]struct {
 		kind                      registry.Type
