@@ -1,6 +1,6 @@
 # The long tests: what make test-all adds to the gate. Each part is the target test-NAME.
 
-parts := race-modules library command kafka relay agent folders sarama kafkago watermill registries browser telemetry docs install \
+parts := race-modules library command kafka relay agent folders copy sarama kafkago watermill registries browser telemetry docs install \
   platforms windows-logs bench old-brokers newest fresh-seeds mutants
 
 .PHONY: $(addprefix test-,$(parts))
@@ -66,9 +66,12 @@ test-agent:
 test-folders:
 	@$(systemtest) ./folders
 
+test-copy:
+	@$(systemtest) ./copy
+
 # All of the module test that no other step has. New tests and packages are here unless they are named above.
 test-kafka:
-	@packages=$$(go -C test list ./... | grep -vE '/test/(registry|live|metrics|telemetry|platforms|sqlite|service|folders)(/|$$)') && \
+	@packages=$$(go -C test list ./... | grep -vE '/test/(registry|live|metrics|telemetry|platforms|sqlite|service|folders|copy)(/|$$)') && \
 	$(systemtest) -skip '$(subst $() ,|,$(foreach step,round-trip kafka-core old-brokers docs install relay,$($(step).tests)))' $$packages
 
 test-bench:

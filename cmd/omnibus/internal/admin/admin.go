@@ -53,7 +53,12 @@ func Open(config omnibus.Config) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Client{Client: kadm.NewClient(client), cluster: client}, nil
+	return NewClient(client), nil
+}
+
+// NewClient returns a client that sends its requests through another one.
+func NewClient(client *kgo.Client) *Client {
+	return &Client{Client: kadm.NewClient(client), cluster: client}
 }
 
 // WithTimeout returns ctx with the time limit for a command's requests.

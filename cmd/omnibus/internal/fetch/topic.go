@@ -45,7 +45,7 @@ type Topic struct {
 
 	name      string
 	client    *kgo.Client
-	admin     *kadm.Client
+	admin     *admin.Client
 	principal broker.Principal
 	trouble   atomic.Pointer[error]
 	notified  bool
@@ -67,7 +67,7 @@ func Open(config omnibus.Config, name string) (*Topic, error) {
 	if err != nil {
 		return nil, cli.UsageError(err)
 	}
-	return &Topic{name: name, client: client, admin: kadm.NewClient(client), principal: admin.Principal(config)}, nil
+	return &Topic{name: name, client: client, admin: admin.NewClient(client), principal: admin.Principal(config)}, nil
 }
 
 // Close ends all requests.
