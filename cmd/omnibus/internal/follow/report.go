@@ -133,9 +133,10 @@ func (d *decision) mayHaveGap(p *placement) bool {
 	}
 }
 
-// wasDropped serves a folder in which finished files come and go under the same name. Nothing has shown this one to be a log.
+// wasDropped serves a folder in which finished files come and go under the same name. Nothing has shown that name to be a log's.
 func (d *decision) wasDropped(p *placement) bool {
-	isLog := d.named || p.Grew || p.wasAppendedTo() || p.Origin != ""
+	hasGrown := func(s *placement) bool { return s.Grew || s.wasAppendedTo() }
+	isLog := d.named || p.Origin != "" || slices.ContainsFunc(d.streams, hasGrown)
 	return !isLog && p.hasLeft() && !d.showsRotation()
 }
 
