@@ -27,6 +27,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 	"github.com/aws/smithy-go/logging"
 
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/secretcmd"
 	"github.com/omnibus-kafka/omnibus/internal/credential"
 	"github.com/omnibus-kafka/omnibus/internal/javaconfig"
 )
@@ -134,10 +135,13 @@ func configure(ctx context.Context, login *javaconfig.LoginModule) (*session, er
 		return nil, fmt.Errorf("the profile %q runs a program (credential_process): set the variable AWS_PROFILE=%s to allow that", profile, profile)
 	}
 	s := &session{config: cfg, origin: describeSource(cfg, profile)}
+	if usesSource(cfg, aws.CredentialSourceProcess) {
+		s.config.Credentials = programChain(cfg, loadedProfile(cfg))
+	}
 
 	if role := login.Option("awsRoleArn"); role != "" {
 		s.origin = fmt.Sprintf("the role %s, assumed with %s", role, s.origin)
-		s.config.Credentials = stscreds.NewAssumeRoleProvider(sts.NewFromConfig(cfg, stsOptions(login)), role, func(o *stscreds.AssumeRoleOptions) {
+		s.config.Credentials = stscreds.NewAssumeRoleProvider(sts.NewFromConfig(s.config, stsOptions(login)), role, func(o *stscreds.AssumeRoleOptions) {
 			o.RoleSessionName = cmp.Or(login.Option("awsRoleSessionName"), javaSessionName)
 			o.Duration = time.Hour // as in Java; the SDK would ask for 15 minutes
 			if external := login.Option("awsRoleExternalId"); external != "" {
@@ -179,6 +183,16 @@ func stsOptions(login *javaconfig.LoginModule) func(*sts.Options) {
 	}
 }
 
+// loadedProfile returns the profile that the SDK has read. It is empty if there is none.
+func loadedProfile(cfg aws.Config) *config.SharedConfig {
+	for _, source := range cfg.ConfigSources {
+		if profile, ok := source.(config.SharedConfig); ok {
+			return &profile
+		}
+	}
+	return &config.SharedConfig{}
+}
+
 // usesSource reports whether the SDK's chain has chosen a source.
 func usesSource(cfg aws.Config, source aws.CredentialSource) bool {
 	chain, ok := cfg.Credentials.(aws.CredentialProviderSource)
@@ -210,16 +224,13 @@ func describeSource(cfg aws.Config, profile string) string {
 
 // explain returns the error for a key that the SDK could not get.
 func (s *session) explain(ctx context.Context, err error) error {
-	switch {
-	case strings.Contains(err.Error(), "process output"): // the SDK quotes the output, and has no error value for this
-		err = errors.New("credential_process did not print JSON with Version 1, AccessKeyId and SecretAccessKey")
-	case strings.HasSuffix(s.origin, metadataService):
+	if strings.HasSuffix(s.origin, metadataService) {
 		err = fmt.Errorf("no AWS access key: there is none in the variables or the profile, no web identity and no container's role; "+
 			"the last attempt was %s: %w", s.origin, err)
 		return &keyError{err: err, permanent: ctx.Err() == nil}
 	}
 
-	mayPass := ctx.Err() != nil || retry.NewStandard().IsErrorRetryable(err)
+	mayPass := ctx.Err() != nil || errors.Is(err, secretcmd.ErrStopped) || retry.NewStandard().IsErrorRetryable(err)
 	return &keyError{err: fmt.Errorf("no AWS access key from %s: %w", s.origin, err), permanent: !mayPass}
 }
 

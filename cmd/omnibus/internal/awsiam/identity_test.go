@@ -3,6 +3,8 @@ package awsiam
 import (
 	"crypto/sha1"
 	"fmt"
+	"io"
+	"os"
 	"runtime"
 	"strings"
 	"testing"
@@ -184,4 +186,49 @@ func TestAChangedFileCountsAfterARejectionOrAMinute(t *testing.T) {
 		broker.RejectCredentials(id.Mechanism())
 		expect("third")
 	})
+}
+
+func TestAProfilesProgramGetsNeitherTheRecordsNorTheLog(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("the profile runs cat")
+	}
+	mock := awsmock.Start(t, time.Hour)
+	key := mock.UserKey("ann")
+	output := mock.WriteFile("output", fmt.Sprintf("{\n\"Version\":1,\n\"AccessKeyId\":%q,\n\"SecretAccessKey\":%q\n}\n", key.ID, key.Secret))
+	mock.WriteFile("config", "[profile shop]\ncredential_process = cat >/dev/null && echo chatter >&2 && cat "+output+"\n"+
+		"[profile indirect]\nsource_profile = shop\nexternal_id = e1\nrole_arn = "+awsmock.Role+"\n")
+
+	replace := func(stream **os.File, name, text string) *os.File {
+		file, err := os.OpenFile(mock.WriteFile(name, text), os.O_RDWR, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		original := *stream
+		*stream = file
+		t.Cleanup(func() {
+			*stream = original
+			file.Close()
+		})
+		return file
+	}
+	records := replace(&os.Stdin, "records", "a record\n")
+	log := replace(&os.Stderr, "log", "")
+
+	for _, test := range []struct{ profile, options, arn string }{
+		{"shop", "", "user/ann"}, {"shop", assumeRole, "producer/aws-msk-iam-auth"}, {"indirect", "", "producer/omnibus"},
+	} {
+		mock.Setenv("AWS_PROFILE=" + test.profile)
+		if arn, err := logIn(t, mock, identity(test.options)); !strings.HasSuffix(arn, test.arn) {
+			t.Errorf("%+v: logged in as %q, %v", test, arn, err)
+		}
+	}
+	if requests := mock.Requests(); requests[len(requests)-1].Get("ExternalId") != "e1" {
+		t.Errorf("the profile's external id is missing: %v", requests)
+	}
+
+	left, _ := io.ReadAll(records)
+	logged, _ := os.ReadFile(log.Name())
+	if string(left) != "a record\n" || len(logged) > 0 {
+		t.Errorf("the standard input has %q left, and the log has %q", left, logged)
+	}
 }

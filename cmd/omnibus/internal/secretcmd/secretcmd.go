@@ -26,6 +26,9 @@ const (
 	outputBytesMax = 64 << 10
 )
 
+// ErrStopped means that a program did not end in time. The next run may.
+var ErrStopped = errors.New("the program was stopped")
+
 // New returns the secrets that a shell command prints. flag names the command in errors.
 func New(flag, command string) *credential.Cache[javaconfig.Secret] {
 	return credential.NewCache(func(ctx context.Context) (javaconfig.Secret, time.Time, error) {
@@ -39,6 +42,15 @@ func New(flag, command string) *credential.Cache[javaconfig.Secret] {
 
 // run runs the command once, and returns the line that it prints.
 func run(ctx context.Context, command string) (string, error) {
+	secret, err := Output(ctx, command)
+	if strings.ContainsAny(secret, "\r\n\x00") {
+		return "", programError{errors.New("the program printed several lines: want only the secret")}
+	}
+	return secret, err
+}
+
+// Output runs a shell command once, and returns the secret that it prints, which may have several lines.
+func Output(ctx context.Context, command string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, runTimeout)
 	defer cancel()
 	var stdout, stderr boundedText
@@ -54,15 +66,13 @@ func run(ctx context.Context, command string) (string, error) {
 
 	switch {
 	case !succeeded && ctx.Err() != nil:
-		return "", fmt.Errorf("the program was stopped after %v: it must end sooner, and cannot ask for input", time.Since(began).Round(time.Second))
+		return "", fmt.Errorf("%w after %v: it must end sooner, and cannot ask for input", ErrStopped, time.Since(began).Round(time.Second))
 	case !succeeded:
 		return "", programError{fmt.Errorf("the program failed (%w)%s", err, lastWords(stderr.text.String(), secret))}
 	case stdout.overflowed:
 		return "", programError{fmt.Errorf("the program printed more than %d bytes: want only the secret", outputBytesMax)}
 	case secret == "":
 		return "", programError{fmt.Errorf("the program printed no secret%s", lastWords(stderr.text.String(), secret))}
-	case strings.ContainsAny(secret, "\r\n\x00"):
-		return "", programError{errors.New("the program printed several lines: want only the secret")}
 	}
 	return secret, nil
 }
