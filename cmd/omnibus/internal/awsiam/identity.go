@@ -15,7 +15,6 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -54,6 +53,8 @@ type session struct {
 	config aws.Config
 	// origin describes where the key is from.
 	origin string
+	// lastResort is set if the chain has found no source before the metadata service.
+	lastResort bool
 }
 
 // New returns the identity that the options of Java's IAMLoginModule select, or without options that of the SDK's default chain.
@@ -67,18 +68,6 @@ func New(login javaconfig.LoginFunc) *Identity {
 // Default returns the identity of the SDK's default chain.
 func Default() *Identity {
 	return New(func() (*javaconfig.LoginModule, error) { return &javaconfig.LoginModule{}, nil })
-}
-
-// CheckOptions returns an error that describes a correct login, if the options contradict each other.
-func CheckOptions(login *javaconfig.LoginModule) error {
-	switch {
-	case login.Option("awsProfileName") != "" && login.Option("awsRoleArn") != "":
-		return errors.New("awsProfileName or awsRoleArn, not both: Java takes the profile, and the role only if that fails; " +
-			"to assume the role with a profile, set the variable AWS_PROFILE")
-	case (login.Option("awsRoleAccessKeyId") == "") != (login.Option("awsRoleSecretAccessKey") == ""):
-		return errors.New("both awsRoleAccessKeyId and awsRoleSecretAccessKey, or neither")
-	}
-	return nil
 }
 
 // Reject records that a server has rejected the access key. It reports whether the next login gets a new one.
@@ -130,11 +119,19 @@ func configure(ctx context.Context, login *javaconfig.LoginModule) (*session, er
 		return nil, err
 	}
 
-	profile := cmp.Or(login.Option("awsProfileName"), os.Getenv("AWS_PROFILE"), os.Getenv("AWS_DEFAULT_PROFILE"), "default")
+	named := cmp.Or(login.Option("awsProfileName"), os.Getenv("AWS_PROFILE"), os.Getenv("AWS_DEFAULT_PROFILE"))
+	if named != "" && passesProfile(cfg) {
+		return nil, fmt.Errorf("the profile %q has no access key, role or single sign-on: give it one, or name no profile to use "+
+			"the role of the container or the instance", named)
+	}
+
+	profile := cmp.Or(named, "default")
 	if usesSource(cfg, aws.CredentialSourceProcess) && profile != os.Getenv("AWS_PROFILE") {
 		return nil, fmt.Errorf("the profile %q runs a program (credential_process): set the variable AWS_PROFILE=%s to allow that", profile, profile)
 	}
+
 	s := &session{config: cfg, origin: describeSource(cfg, profile)}
+	s.lastResort = passesProfile(cfg) && usesSource(cfg, aws.CredentialSourceIMDS)
 	if usesSource(cfg, aws.CredentialSourceProcess) {
 		s.config.Credentials = programChain(cfg, loadedProfile(cfg))
 	}
@@ -199,8 +196,11 @@ func usesSource(cfg aws.Config, source aws.CredentialSource) bool {
 	return ok && slices.Contains(chain.ProviderSources(), source)
 }
 
-// metadataService describes the last source of the SDK's chain.
-const metadataService = "the metadata service of EC2"
+// passesProfile reports whether the SDK's chain has found nothing in the profile, and takes the role of the container or the instance.
+func passesProfile(cfg aws.Config) bool {
+	usesMachine := usesSource(cfg, aws.CredentialSourceHTTP) || usesSource(cfg, aws.CredentialSourceIMDS)
+	return usesMachine && loadedProfile(cfg).RoleARN == ""
+}
 
 // describeSource returns the source that the SDK's chain has chosen, in words.
 func describeSource(cfg aws.Config, profile string) string {
@@ -213,18 +213,17 @@ func describeSource(cfg aws.Config, profile string) string {
 		return "the web identity in " + os.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE")
 	case usesSource(cfg, aws.CredentialSourceSSO), usesSource(cfg, aws.CredentialSourceSSOLegacy):
 		return fmt.Sprintf("the single sign-on of the profile %q", profile)
-	case usesSource(cfg, aws.CredentialSourceProfileNamedProvider):
+	case !passesProfile(cfg):
+		return fmt.Sprintf("the profile %q", profile)
 	case usesSource(cfg, aws.CredentialSourceHTTP):
 		return "the container's credentials endpoint"
-	case usesSource(cfg, aws.CredentialSourceIMDS):
-		return metadataService
 	}
-	return fmt.Sprintf("the profile %q", profile)
+	return "the metadata service of EC2"
 }
 
 // explain returns the error for a key that the SDK could not get.
 func (s *session) explain(ctx context.Context, err error) error {
-	if strings.HasSuffix(s.origin, metadataService) {
+	if s.lastResort {
 		err = fmt.Errorf("no AWS access key: there is none in the variables or the profile, no web identity and no container's role; "+
 			"the last attempt was %s: %w", s.origin, err)
 		return &keyError{err: err, permanent: ctx.Err() == nil}

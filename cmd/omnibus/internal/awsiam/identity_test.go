@@ -110,6 +110,28 @@ func TestJavasOptionsReachSTS(t *testing.T) {
 	}
 }
 
+// withEmptyProfile prepares a container with a role, and a profile with only a region.
+func withEmptyProfile(mock *awsmock.Mock) (variables []string) {
+	mock.WriteFile("config", "[profile shop]\nregion = eu-west-1\n")
+	return mock.Container()
+}
+
+func TestOptionsThatWouldBeLostAreRejected(t *testing.T) {
+	for options, want := range map[string]string{
+		`awsRoleARN="r"`: "no option awsRoleARN",
+		`awsRoleAccessKeyId="k" awsRoleSecretAccessKey="s"`:       "awsRoleArn, because awsRoleAccessKeyId is set",
+		assumeRole + ` awsRoleSessionName="n" awsDebugCreds=true`: "<nil>",
+	} {
+		login, err := identity(options).login()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := fmt.Sprint(CheckOptions(login)); !strings.Contains(got, want) {
+			t.Errorf("%s: got %s, want %s", options, got, want)
+		}
+	}
+}
+
 func TestAFailureNamesItsSource(t *testing.T) {
 	for name, test := range map[string]struct {
 		options   string
@@ -117,9 +139,12 @@ func TestAFailureNamesItsSource(t *testing.T) {
 		want      string
 		permanent bool
 	}{
-		"nothing":       {"", func(*awsmock.Mock) []string { return nil }, "no web identity and no container's role", true},
-		"no profile":    {`awsProfileName="shop"`, (*awsmock.Mock).Container, "shop", true},
-		"a denied role": {`awsRoleArn="arn:aws:iam::1:role/admin"`, (*awsmock.Mock).Container, "from the role arn:aws:iam::1:role/admin", true},
+		"nothing":          {"", func(*awsmock.Mock) []string { return nil }, "no web identity and no container's role", true},
+		"no profile":       {`awsProfileName="shop"`, (*awsmock.Mock).Container, "shop", true},
+		"a denied role":    {`awsRoleArn="arn:aws:iam::1:role/admin"`, (*awsmock.Mock).Container, "from the role arn:aws:iam::1:role/admin", true},
+		"an empty profile": {`awsProfileName="shop"`, withEmptyProfile, `the profile "shop" has no access key`, true},
+		"an empty AWS_PROFILE": {"", func(m *awsmock.Mock) []string { return append(withEmptyProfile(m), "AWS_PROFILE=shop") },
+			`the profile "shop" has no access key`, true},
 		"STS is down": {"", func(m *awsmock.Mock) []string {
 			m.SetDown(true)
 			return m.WebIdentity()

@@ -1,0 +1,45 @@
+package awsiam
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/omnibus-kafka/omnibus/internal/javaconfig"
+)
+
+var (
+	// roleOptions have a meaning only together with awsRoleArn.
+	roleOptions = []string{"awsRoleSessionName", "awsRoleExternalId", "awsRoleAccessKeyId", "awsRoleSecretAccessKey", "awsRoleSessionToken"}
+	// usedOptions are all options of Java's IAMLoginModule that have an effect.
+	usedOptions = append([]string{"awsProfileName", "awsRoleArn", "awsStsRegion", "awsShouldUseFips"}, roleOptions...)
+	// ignoredOptions tune the logs, the retries and the fallback of Java's library.
+	ignoredOptions = []string{"awsDebugCreds", "awsMaxRetries", "awsMaxBackOffTimeMs", "awsAddDefaultProviders"}
+)
+
+// CheckOptions returns an error that describes a correct login, if the options could lead to another identity than they mean.
+func CheckOptions(login *javaconfig.LoginModule) error {
+	hasRole := login.Option("awsRoleArn") != ""
+	for _, name := range slices.Sorted(maps.Keys(login.Options)) {
+		known := slices.Contains(usedOptions, name) || slices.Contains(ignoredOptions, name)
+		if !known && strings.HasPrefix(strings.ToLower(name), "aws") {
+			return fmt.Errorf("no option %.40s: the options are %s", name, strings.Join(usedOptions, ", "))
+		}
+
+		needsRole := slices.Contains(roleOptions, name) && login.Option(name) != ""
+		if needsRole && !hasRole {
+			return fmt.Errorf("awsRoleArn, because %s is set", name)
+		}
+	}
+
+	switch {
+	case hasRole && login.Option("awsProfileName") != "":
+		return errors.New("awsProfileName or awsRoleArn, not both: Java takes the profile, and the role only if that fails; " +
+			"to assume the role with a profile, set the variable AWS_PROFILE")
+	case (login.Option("awsRoleAccessKeyId") == "") != (login.Option("awsRoleSecretAccessKey") == ""):
+		return errors.New("both awsRoleAccessKeyId and awsRoleSecretAccessKey, or neither")
+	}
+	return nil
+}
