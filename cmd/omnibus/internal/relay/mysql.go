@@ -77,6 +77,7 @@ func (c mysqlConnector) setPassword(ctx context.Context, config *mysql.Config) (
 		if config.TLS == nil {
 			return errIAMNeedsTLS
 		}
+		config.TLS.InsecureSkipVerify = false
 		config.AllowFallbackToPlaintext = false
 		config.AllowCleartextPasswords = true // RDS asks for the plugin mysql_clear_password
 	}

@@ -15,7 +15,7 @@ import (
 )
 
 // errIAMNeedsTLS keeps a token off the network. The database gets it as it is, and RDS accepts it only over TLS.
-var errIAMNeedsTLS = errors.New("--database-iam needs TLS: add sslmode=verify-full and sslrootcert, or for MySQL ssl-mode=VERIFY_IDENTITY and ssl-ca, to DATABASE")
+var errIAMNeedsTLS = errors.New("--database-iam needs TLS: DATABASE must name a host, not a socket, and cannot have ssl-mode=DISABLED")
 
 // passwordSource provides passwords that expire. They replace the password of the address, the files and the environment.
 type passwordSource struct {
@@ -23,7 +23,7 @@ type passwordSource struct {
 	get func(ctx context.Context, address, user string) (string, error)
 	// reject records that the server has rejected the password. It reports whether get then returns a new one.
 	reject func() (renews bool)
-	// iam is set if the passwords are tokens of RDS.
+	// iam is set if the passwords are tokens of RDS. Only a server whose certificate and name are verified gets them.
 	iam bool
 }
 

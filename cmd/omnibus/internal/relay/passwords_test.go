@@ -7,7 +7,6 @@ import (
 	"crypto/tls"
 	"database/sql"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -88,25 +87,53 @@ func TestIAM_LogsInToPostgresWithTheRoleOfKafkasLogin(t *testing.T) {
 	if requests := mock.Requests(); requests[len(requests)-1].Get("RoleArn") != awsmock.Role {
 		t.Errorf("the role was not assumed: %v", requests)
 	}
+}
 
-	withoutTLS := openWithoutPool(t, &Database{URL: "postgres://test@127.0.0.1:" + postgres.Port() + "/postgres", IAM: true})
-	if err := checkHandshake(t.Context(), withoutTLS); !errors.Is(err, errIAMNeedsTLS) {
-		t.Errorf("with a server without TLS: %v", err)
+func TestIAM_SendsPostgresItsTokenOnlyOverVerifiedTLS(t *testing.T) {
+	mock := awsmock.Start(t, time.Hour)
+	mock.Setenv(mock.Container()...)
+	rds := awsmock.Start(t, time.Hour).StartRDS("") // of another account, so it rejects each token
+	host, port, _ := net.SplitHostPort(rds.Address)
+	url := "postgres://test@" + rds.Address + "/postgres?"
+	pairs := "user=test host=" + host + " port=" + port
+	otherCA := file(t, testcert.NewAuthority(t, "other").PEM)
+
+	for address, getsToken := range map[string]bool{
+		url:                     false,
+		url + "sslmode=require": false,
+		url + "sslmode=prefer&sslrootcert=" + otherCA: false,
+		pairs + " sslmode = require password=":        false,
+		url + "sslrootcert=" + rds.CAFile:             true,
+		pairs + " sslrootcert=" + rds.CAFile:          true,
+	} {
+		db := openWithoutPool(t, &Database{URL: address, IAM: true})
+		if err := db.Ping(); isLoginRejected(err) != getsToken {
+			t.Errorf("%s: %v", address, err)
+		}
+		if err := checkHandshake(t.Context(), db); (err == nil) != getsToken {
+			t.Errorf("%s: the handshake's error is %v", address, err)
+		}
 	}
 }
 
-func TestIAM_SendsMySQLItsTokenOnlyOverTLS(t *testing.T) {
+func TestIAM_SendsMySQLItsTokenOnlyOverVerifiedTLS(t *testing.T) {
 	mock := awsmock.Start(t, time.Hour)
 	mock.Setenv(mock.Container()...)
-	certificate := testcert.NewAuthority(t, "RDS").Issue(t, testcert.Request{Name: "db"}).TLS
+	authority := testcert.NewAuthority(t, "RDS")
+	serving := func(host string) *tls.Config {
+		return &tls.Config{Certificates: []tls.Certificate{authority.Issue(t, testcert.Request{Name: "db", Hosts: []string{host}}).TLS}}
+	}
+	trust := "&ssl-ca=" + file(t, authority.PEM)
 
 	for name, test := range map[string]struct {
 		tls        *tls.Config
 		parameters string
 		accepted   bool
 	}{
-		"TLS":                 {&tls.Config{Certificates: []tls.Certificate{certificate}}, "", true},
-		"TLS is turned off":   {&tls.Config{Certificates: []tls.Certificate{certificate}}, "&ssl-mode=DISABLED", false},
+		"TLS":                 {serving("127.0.0.1"), trust, true},
+		"an unknown CA":       {serving("127.0.0.1"), "", false},
+		"another name":        {serving("other.test"), trust, false},
+		"TLS is turned off":   {serving("127.0.0.1"), "&ssl-mode=DISABLED", false},
 		"the server has none": {nil, "&ssl-mode=PREFERRED", false},
 	} {
 		listener, err := net.Listen("tcp", "127.0.0.1:0")

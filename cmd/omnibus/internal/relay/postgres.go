@@ -30,6 +30,9 @@ func openPostgres(address string, passwords *passwordSource) (*sql.DB, error) {
 	if err != nil {
 		return nil, err
 	}
+	if passwords != nil && passwords.iam {
+		address = withVerifiedTLS(address)
+	}
 	translateEnvironment()
 	if err := checkAddress(address); err != nil {
 		return nil, err
@@ -47,7 +50,23 @@ func openPostgres(address string, passwords *passwordSource) (*sql.DB, error) {
 	return openDB(stdlib.GetConnector2(address, stdlib.Options2{Connection: options}), passwords), nil
 }
 
-// requireTLS ends a connection without TLS before its login.
+// withVerifiedTLS gives a translated address sslmode=verify-full. That overrides the service file and the environment too.
+func withVerifiedTLS(address string) string {
+	const verified = "sslmode=verify-full"
+	if postgresURL().MatchString(address) {
+		return address + "&" + verified
+	}
+
+	// At the end, the pair could become the value of a last key that has none.
+	return verified + " " + keywordValue().ReplaceAllStringFunc(address, func(pair string) string {
+		if name, _, _ := strings.Cut(pair, "="); strings.TrimSpace(name) == "sslmode" {
+			return verified
+		}
+		return pair
+	})
+}
+
+// requireTLS ends a connection without TLS before its login. pgx ignores sslmode for a Unix socket.
 func requireTLS(_ context.Context, _ pgconn.ConnectionInfo, conn net.Conn) (net.Conn, error) {
 	if _, secured := conn.(*tls.Conn); !secured {
 		return nil, errIAMNeedsTLS
