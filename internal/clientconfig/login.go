@@ -105,13 +105,10 @@ func (t *translation) convertOAuthBearer() {
 
 // convertGrantType returns the class of Java's client that uses an OAuth grant.
 func convertGrantType(grant string) (class, note string) {
-	switch strings.ToLower(grant) {
-	case "client_credentials":
-		return javaconfig.DefaultRetriever, ""
-	case javaconfig.JWTBearerGrant:
+	if strings.EqualFold(grant, javaconfig.JWTBearerGrant) {
 		return javaconfig.JWTBearerRetriever, ""
 	}
-	return grant, "want client_credentials or " + javaconfig.JWTBearerGrant
+	return javaconfig.DefaultRetriever, ""
 }
 
 // convertClientCert combines the client's certificate and key, which librdkafka has in separate settings.

@@ -39,7 +39,7 @@ type translationRule struct {
 	// rejected is the reason why the setting is a mistake in omnibus, with advice.
 	rejected string
 	// unless lists values, in lower case, that an ignored or rejected setting may have because they request what omnibus does
-	// anyway.
+	// anyway, or what the setting in to provides.
 	unless []string
 }
 
@@ -101,6 +101,7 @@ func (v *dialectSpec) has(name string) bool {
 // applyRule applies the rule of a setting.
 func (t *translation) applyRule(name string, e givenSetting) {
 	r, known := t.rules[name]
+	accepted := slices.Contains(r.unless, strings.ToLower(e.Value))
 	switch {
 	case !known && t.java.Has(name):
 		t.set(name, e.Value, e)
@@ -110,10 +111,9 @@ func (t *translation) applyRule(name string, e givenSetting) {
 			e.Name = javaconfig.DisplayName(e.Name, e.Value)
 		}
 		t.addError(e, "it is not a setting of %s or of Java's producer%s", t.client, guess)
-	case slices.Contains(r.unless, strings.ToLower(e.Value)):
-	case r.ignored != "":
+	case r.ignored != "" && !accepted:
 		t.addNote(e, "%s", r.ignored)
-	case r.rejected != "":
+	case r.rejected != "" && !accepted:
 		t.addError(e, "%s", r.rejected)
 	case r.to != "":
 		value, note := e.Value, ""
