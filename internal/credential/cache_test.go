@@ -14,12 +14,19 @@ type counter struct {
 	calls int
 	down  bool
 	hangs bool
+	takes time.Duration
 }
 
 var errDown = errors.New("the source is down")
 
 func (c *counter) next(ctx context.Context) (value int, expires time.Time, err error) {
 	c.calls++
+	select {
+	case <-time.After(c.takes):
+	case <-ctx.Done():
+		return 0, expires, ctx.Err()
+	}
+
 	switch {
 	case c.hangs:
 		<-ctx.Done()
@@ -79,15 +86,42 @@ func TestACredentialOutlastsAnOutageOfItsSource(t *testing.T) {
 		source.hangs = true
 		expect(t, cache, 800*time.Second, 1)
 		expect(t, cache, time.Second, 1)
+		synctest.Wait()
 		if source.calls != 2 {
 			t.Errorf("%d calls: each login waits for the source", source.calls)
 		}
 
+		time.Sleep(earlyRenewalTimeout)
+		synctest.Wait()
 		source.hangs, source.down = false, true
-		expect(t, cache, 190*time.Second, 1)
+		expect(t, cache, 164*time.Second, 1)
 		time.Sleep(4 * time.Second)
 		if _, err := cache.Get(t.Context()); !errors.Is(err, errDown) {
 			t.Errorf("after the expiry: %v", err)
 		}
+	})
+}
+
+func TestASlowRenewalOutlivesItsLogin(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cache := NewCache((&counter{life: 40 * time.Second, takes: 6 * time.Second}).next)
+		expect(t, cache, 0, 1)
+		time.Sleep(32 * time.Second)
+
+		login, end := context.WithTimeout(t.Context(), 2*time.Second)
+		got, err := cache.Get(login)
+		end()
+		if got != 1 || err != nil {
+			t.Fatalf("during the renewal: credential %d, %v", got, err)
+		}
+
+		time.Sleep(5500 * time.Millisecond)
+		if renews := cache.Reject(); !renews {
+			t.Error("the rejection of the old credential counts for the new one")
+		}
+		expect(t, cache, time.Second, 2)
+
+		expect(t, cache, 35*time.Second, 2)
+		expect(t, cache, 2*time.Second, 3) // too little is left of 2, so the login waits
 	})
 }
