@@ -14,7 +14,8 @@ var (
 	// roleOptions have a meaning only together with awsRoleArn.
 	roleOptions = []string{"awsRoleSessionName", "awsRoleExternalId", "awsRoleAccessKeyId", "awsRoleSecretAccessKey", "awsRoleSessionToken"}
 	// usedOptions are all options of Java's IAMLoginModule that have an effect.
-	usedOptions = append([]string{"awsProfileName", "awsRoleArn", "awsStsRegion", "awsShouldUseFips"}, roleOptions...)
+	usedOptions   = append([]string{"awsProfileName", "awsRoleArn", "awsStsRegion", "awsShouldUseFips"}, roleOptions...)
+	secretOptions = []string{"awsRoleSecretAccessKey", "awsRoleSessionToken"}
 	// ignoredOptions tune the logs, the retries and the fallback of Java's library.
 	ignoredOptions = []string{"awsDebugCreds", "awsMaxRetries", "awsMaxBackOffTimeMs", "awsAddDefaultProviders"}
 )
@@ -23,8 +24,7 @@ var (
 func CheckOptions(login *javaconfig.LoginModule) error {
 	hasRole := login.Option("awsRoleArn") != ""
 	for _, name := range slices.Sorted(maps.Keys(login.Options)) {
-		known := slices.Contains(usedOptions, name) || slices.Contains(ignoredOptions, name)
-		if !known && strings.HasPrefix(strings.ToLower(name), "aws") {
+		if !isKnownOption(name) && strings.HasPrefix(strings.ToLower(name), "aws") {
 			return fmt.Errorf("no option %.40s: the options are %s", name, strings.Join(usedOptions, ", "))
 		}
 
@@ -42,4 +42,22 @@ func CheckOptions(login *javaconfig.LoginModule) error {
 		return errors.New("both awsRoleAccessKeyId and awsRoleSecretAccessKey, or neither")
 	}
 	return nil
+}
+
+// IsPublicLogin reports whether a value of sasl.jaas.config only names an identity of AWS, and so has no secret.
+func IsPublicLogin(text string) bool {
+	login, err := javaconfig.ParseJAAS(text)
+	if err != nil {
+		return false
+	}
+	for name := range login.Options {
+		if !isKnownOption(name) || slices.Contains(secretOptions, name) {
+			return false
+		}
+	}
+	return true
+}
+
+func isKnownOption(name string) bool {
+	return slices.Contains(usedOptions, name) || slices.Contains(ignoredOptions, name)
 }

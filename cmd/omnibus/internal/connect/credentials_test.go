@@ -4,6 +4,7 @@ package connect
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -128,5 +129,32 @@ func TestPasswordCommand_RunsAgainAfterARejection(t *testing.T) {
 				t.Errorf("%s, with the new password: %v", name, err)
 			}
 		})
+	}
+}
+
+func TestAssertions_InAFileOfLibrdkafka(t *testing.T) {
+	login := "bootstrap.servers=k.test:9093\nsecurity.protocol=SASL_SSL\nsasl.mechanism=OAUTHBEARER\nsasl.oauthbearer.method=oidc\n" +
+		"sasl.oauthbearer.token.endpoint.url=https://idp.test/token\nsasl.oauthbearer.assertion.file=" + writeFile(t, "a.b.c") + "\n"
+	for grant, want := range map[string]string{"urn:ietf:params:oauth:grant-type:jwt-bearer": "<nil>", "jwt-bearer": "want client_credentials or"} {
+		f, _ := factory(nil)
+		flags := Flags{Keyless: true, ConfigFile: writeFile(t, login+"sasl.oauthbearer.grant.type="+grant+"\n")}
+		if _, err := flags.ProducerConfig(f); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%s: got %v, want %s", grant, err, want)
+		}
+	}
+}
+
+func TestAmazon_OnlyAFileWithAKeyMustBePrivate(t *testing.T) {
+	const role = `awsRoleArn="r"`
+	for options, warns := range map[string]bool{"": false, role: false, role + ` awsRoleAccessKeyId="k" awsRoleSecretAccessKey="s"`: true} {
+		flags := Flags{ConfigFile: writeFile(t, "security.protocol=SASL_SSL\nsasl.mechanism=AWS_MSK_IAM\n"+
+			"sasl.jaas.config=software.amazon.msk.auth.iam.IAMLoginModule required "+options+";\n")}
+		if err := os.Chmod(flags.ConfigFile, 0o644); err != nil {
+			t.Fatal(err)
+		}
+		_, notes, err := flags.configure(func(string) string { return "" }, nil)
+		if err != nil || strings.Contains(fmt.Sprint(notes), "contains a secret") != warns {
+			t.Errorf("%s: got %q, %v", options, notes, err)
+		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/awsiam"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/rpkprofile"
 	"github.com/omnibus-kafka/omnibus/internal/clientconfig"
 	"github.com/omnibus-kafka/omnibus/internal/javaconfig"
@@ -176,6 +177,9 @@ func (c *configFile) secretFiles() []string {
 	var files []string
 	for _, line := range lines {
 		if !isSecret(line.Name) && !clientconfig.Librdkafka.IsSecret(line.Name) {
+			continue
+		}
+		if line.Name == loginSetting && awsiam.IsPublicLogin(line.Value) {
 			continue
 		}
 		named := providers.Files(line.Value)

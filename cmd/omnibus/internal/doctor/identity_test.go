@@ -1,6 +1,7 @@
 package doctor_test
 
 import (
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -37,5 +38,18 @@ func TestTheIdentityOfAWSIsNamed(t *testing.T) {
 		if !named || strings.Contains(result.Out+result.Err, awsmock.SecretMark) {
 			t.Errorf("%s: want %q in\n%s%s", name, test.text, result.Out, result.Err)
 		}
+	}
+}
+
+func TestASlowProgramIsNamed(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("the program is sleep")
+	}
+	t.Parallel()
+	cluster := kafkatest.Start(t, kafkatest.Nodes(1))
+	_, result := examine(t, "-b", cluster.Brokers()[0], "--timeout", "2s", "-X", "security.protocol=SASL_PLAINTEXT",
+		"--sasl-mechanism", "OAUTHBEARER", "--sasl-password-command", "sleep 60")
+	if !strings.Contains(result.Out, "the secret is from a program") || !strings.Contains(result.Out, "raise --timeout") {
+		t.Errorf("got %s%s", result.Out, result.Err)
 	}
 }

@@ -82,8 +82,8 @@ func TestABrokerWithoutDescribeProducersGetsNothingWithoutRead(t *testing.T) {
 func TestABrokerThatDropsProducerIDsStopsExactlyOnce(t *testing.T) {
 	t.Parallel()
 	b := startOtherBroker(t, front.Options{Without: withoutDescribeProducers, WithoutProducerIDs: true})
-	b.resume(3, cli.ExitFatal, "returns records without their producer id", 3)
-	b.resume(5, cli.ExitFatal, "returns records without their producer id", 3)
+	b.resume(3, cli.ExitFatal, "without their producer id; send without --resume", 3)
+	b.resume(5, cli.ExitFatal, "without their producer id; send without --resume", 3)
 }
 
 func TestABrokerWithOnlyANewDescribeConfigsTellsItsSettings(t *testing.T) {

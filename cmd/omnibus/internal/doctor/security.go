@@ -138,6 +138,13 @@ func (e *checker) authFinding(ctx context.Context, address string, err error) (f
 // diagnoseLogin returns the reason why the SASL login failed.
 func (e *checker) diagnoseLogin(ctx context.Context, failure *broker.ConnectError) diagnosis {
 	what := diagnosis{failure.Err.Error(), "check sasl.mechanism and sasl.jaas.config, and check the broker's log"}
+	if isTimeout(failure) {
+		return diagnosis{
+			fmt.Sprintf("the login did not end within %s%s", cli.FormatDuration(e.timeout), e.loginOriginText(ctx)),
+			"if the source of the credentials is slow, raise --timeout: a producer waits for socket.connection.setup.timeout.ms; or else check the broker's log",
+		}
+	}
+
 	refused, ok := errors.AsType[*broker.LoginError](failure)
 	if !ok {
 		return what

@@ -58,10 +58,17 @@ func formatInDoubtPartitions(doubts []InDoubtPartition) string {
 // resendLimitText describes the limit of --on-doubt again.
 const resendLimitText = "records before these lines are not sent again, though the topic may have lost them"
 
+// noProducerIDAdvice follows idempotence.ErrNoProducerID.
+const noProducerIDAdvice = "send without --resume, which repeats the records that the topic already has"
+
 // resolveInDoubtPartitions returns nil if the partitions in doubt are to continue at their saved positions: --on-doubt again.
 func (b *bookmarkSink) resolveInDoubtPartitions(err *checkpoint.InDoubtError) error {
 	doubts := inDoubtPartitionsOf(err, b.source.LocationOf)
 	text := cmp.Or(formatInDoubtPartitions(doubts), err.Error()) // on another cluster, no partition need be in doubt
+	lacksProducerID := func(d checkpoint.InDoubtPartition) bool { return errors.Is(d.Err, idempotence.ErrNoProducerID) }
+	if !b.resendsInDoubt() && slices.ContainsFunc(err.Partitions, lacksProducerID) {
+		return fmt.Errorf("%w; %s; if the log was truncated instead, --on-doubt again continues", idempotence.ErrNoProducerID, noProducerIDAdvice)
+	}
 	if !b.resendsInDoubt() {
 		return fmt.Errorf("%s; --on-doubt again sends them from that point, which may duplicate some records; %s", text, resendLimitText)
 	}

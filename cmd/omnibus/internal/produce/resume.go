@@ -279,7 +279,11 @@ func (b *bookmarkSink) flushUntilCheckpointerStops(ctx context.Context) bool {
 	}
 	if err := b.resume.checkpointer.Err(); !b.needsAnotherRun(err) {
 		b.tally.fatal = true
-		b.errors.printLine(fmt.Sprintf("stopped: %s; the next run of the same command handles the records without an outcome", b.describeCheckpointerStop(err)))
+		next := "the next run of the same command handles the records without an outcome"
+		if errors.Is(err, idempotence.ErrNoProducerID) {
+			next = noProducerIDAdvice
+		}
+		b.errors.printLine(fmt.Sprintf("stopped: %s; %s", b.describeCheckpointerStop(err), next))
 	}
 	b.closeProducer(ctx, b.recordsAccepted())
 	return true
