@@ -62,6 +62,7 @@ func TestCopy_EachClusterGetsItsOwnIdentityOfAWS(t *testing.T) {
 		}
 	}
 	role := fmt.Sprintf("sasl.jaas.config=software.amazon.msk.auth.iam.IAMLoginModule required awsRoleArn=%q;", awsmock.Role)
+	settings := mock.WriteFile("target.properties", role)
 	copyBehindLogins(t, only("task/1"), only("producer/aws-msk-iam-auth"),
-		"--from-sasl-mechanism", "AWS_MSK_IAM", "--sasl-mechanism", "AWS_MSK_IAM", "--set", role)
+		"--from-sasl-mechanism", "AWS_MSK_IAM", "--sasl-mechanism", "AWS_MSK_IAM", "--config", settings)
 }
