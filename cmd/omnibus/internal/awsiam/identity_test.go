@@ -3,6 +3,8 @@ package awsiam
 import (
 	"crypto/sha1"
 	"fmt"
+	"io"
+	"os"
 	"runtime"
 	"strings"
 	"testing"
@@ -108,6 +110,28 @@ func TestJavasOptionsReachSTS(t *testing.T) {
 	}
 }
 
+// withEmptyProfile prepares a container with a role, and a profile with only a region.
+func withEmptyProfile(mock *awsmock.Mock) (variables []string) {
+	mock.WriteFile("config", "[profile shop]\nregion = eu-west-1\n")
+	return mock.Container()
+}
+
+func TestOptionsThatWouldBeLostAreRejected(t *testing.T) {
+	for options, want := range map[string]string{
+		`awsRoleARN="r"`: "no option awsRoleARN",
+		`awsRoleAccessKeyId="k" awsRoleSecretAccessKey="s"`:       "awsRoleArn, because awsRoleAccessKeyId is set",
+		assumeRole + ` awsRoleSessionName="n" awsDebugCreds=true`: "<nil>",
+	} {
+		login, err := identity(options).login()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := fmt.Sprint(CheckOptions(login)); !strings.Contains(got, want) {
+			t.Errorf("%s: got %s, want %s", options, got, want)
+		}
+	}
+}
+
 func TestAFailureNamesItsSource(t *testing.T) {
 	for name, test := range map[string]struct {
 		options   string
@@ -115,9 +139,12 @@ func TestAFailureNamesItsSource(t *testing.T) {
 		want      string
 		permanent bool
 	}{
-		"nothing":       {"", func(*awsmock.Mock) []string { return nil }, "no web identity and no container's role", true},
-		"no profile":    {`awsProfileName="shop"`, (*awsmock.Mock).Container, "shop", true},
-		"a denied role": {`awsRoleArn="arn:aws:iam::1:role/admin"`, (*awsmock.Mock).Container, "from the role arn:aws:iam::1:role/admin", true},
+		"nothing":          {"", func(*awsmock.Mock) []string { return nil }, "no web identity and no container's role", true},
+		"no profile":       {`awsProfileName="shop"`, (*awsmock.Mock).Container, "shop", true},
+		"a denied role":    {`awsRoleArn="arn:aws:iam::1:role/admin"`, (*awsmock.Mock).Container, "from the role arn:aws:iam::1:role/admin", true},
+		"an empty profile": {`awsProfileName="shop"`, withEmptyProfile, `the profile "shop" has no access key`, true},
+		"an empty AWS_PROFILE": {"", func(m *awsmock.Mock) []string { return append(withEmptyProfile(m), "AWS_PROFILE=shop") },
+			`the profile "shop" has no access key`, true},
 		"STS is down": {"", func(m *awsmock.Mock) []string {
 			m.SetDown(true)
 			return m.WebIdentity()
@@ -184,4 +211,49 @@ func TestAChangedFileCountsAfterARejectionOrAMinute(t *testing.T) {
 		broker.RejectCredentials(id.Mechanism())
 		expect("third")
 	})
+}
+
+func TestAProfilesProgramGetsNeitherTheRecordsNorTheLog(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("the profile runs cat")
+	}
+	mock := awsmock.Start(t, time.Hour)
+	key := mock.UserKey("ann")
+	output := mock.WriteFile("output", fmt.Sprintf("{\n\"Version\":1,\n\"AccessKeyId\":%q,\n\"SecretAccessKey\":%q\n}\n", key.ID, key.Secret))
+	mock.WriteFile("config", "[profile shop]\ncredential_process = cat >/dev/null && echo chatter >&2 && cat "+output+"\n"+
+		"[profile indirect]\nsource_profile = shop\nexternal_id = e1\nrole_arn = "+awsmock.Role+"\n")
+
+	replace := func(stream **os.File, name, text string) *os.File {
+		file, err := os.OpenFile(mock.WriteFile(name, text), os.O_RDWR, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		original := *stream
+		*stream = file
+		t.Cleanup(func() {
+			*stream = original
+			file.Close()
+		})
+		return file
+	}
+	records := replace(&os.Stdin, "records", "a record\n")
+	log := replace(&os.Stderr, "log", "")
+
+	for _, test := range []struct{ profile, options, arn string }{
+		{"shop", "", "user/ann"}, {"shop", assumeRole, "producer/aws-msk-iam-auth"}, {"indirect", "", "producer/omnibus"},
+	} {
+		mock.Setenv("AWS_PROFILE=" + test.profile)
+		if arn, err := logIn(t, mock, identity(test.options)); !strings.HasSuffix(arn, test.arn) {
+			t.Errorf("%+v: logged in as %q, %v", test, arn, err)
+		}
+	}
+	if requests := mock.Requests(); requests[len(requests)-1].Get("ExternalId") != "e1" {
+		t.Errorf("the profile's external id is missing: %v", requests)
+	}
+
+	left, _ := io.ReadAll(records)
+	logged, _ := os.ReadFile(log.Name())
+	if string(left) != "a record\n" || len(logged) > 0 {
+		t.Errorf("the standard input has %q left, and the log has %q", left, logged)
+	}
 }
