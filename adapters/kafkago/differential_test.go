@@ -51,11 +51,11 @@ var intended = differential.AllowedDifferences{
 		Adapter: "the same, but not always the same messages", Allows: differential.AllowClosedConnection,
 	},
 	{Case: "a batch is too large for the topic", Original: "fails the batch", Adapter: "splits the batch, and fails only messages that are too large", Allows: differential.AllowBatchSplit},
-	{Case: "memory", Original: "has no bound", Adapter: "is limited to 32 MiB, or twice `BatchBytes`; then calls wait, also with `Async`; if the context ends meanwhile, a part of the call may be written"},
+	{Case: "memory", Original: "has no bound", Adapter: "is limited to [the default buffer](settings.md#memory-and-sizes), or twice `BatchBytes`; then calls wait, also with `Async`; if the context ends meanwhile, a part of the call may be written"},
 	{Case: "a panic in `Completion`", Original: "ends the program", Adapter: "is logged"},
 	{Case: "limits, timeouts or `RequiredAcks` change after the first use", Original: "uses the new values", Adapter: "keeps the first values; changed acks are an error"},
 	{Case: "a `Time` before 1970", Original: "is written", Adapter: "fails the message"},
-	{Case: "`Time` in `Completion`, and bytes in `Stats`", Original: "a zero `Time` stays zero; bytes are those of messages", Adapter: "`Time` is the record's; bytes are those of batches"},
+	{Case: "`Completion`; `Stats`", Original: "returns a message without a `Time` as it was; counts the bytes of messages", Adapter: "fills in the `Time` that was sent; counts the bytes of batches"},
 	{Case: "a `Transport` of another type, or a network other than TCP", Original: "works", Adapter: "is an error that names the field"},
 }
 

@@ -43,7 +43,7 @@ var intended = differential.AllowedDifferences{
 	{Case: "a batch is too large for the topic", Original: "fails the batch", Adapter: "splits the batch, and fails only messages that are too large", Allows: differential.AllowBatchSplit},
 	{Case: "`SendMessage`", Original: "waits for `Producer.Flush.Frequency`", Adapter: "sends at once"},
 	{Case: "`Flush.Messages` or `Flush.Bytes` alone", Original: "waits for enough messages", Adapter: "waits for 5 ms at most"},
-	{Case: "memory", Original: "has no bound during retries", Adapter: "is limited to the largest of 32 MiB, `Retry.MaxBufferBytes` and twice `MaxMessageBytes`; then sending waits"},
+	{Case: "memory", Original: "has no bound during retries", Adapter: "is limited to the largest of [the default buffer](settings.md#memory-and-sizes), `Retry.MaxBufferBytes` and twice `MaxMessageBytes`; then sending waits"},
 	{Case: "`Input`, `Successes`, `Errors`", Original: "have no buffer", Adapter: "buffer `ChannelBufferSize` messages; with transactions only `Input` does"},
 	{Case: "`SendMessage` after `Close`", Original: "panics", Adapter: "returns `sarama.ErrShuttingDown`"},
 	{Case: "the `Config` changes after the constructor", Original: "may use the change", Adapter: "ignores the change"},

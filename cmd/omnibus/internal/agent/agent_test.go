@@ -103,10 +103,11 @@ func TestAgent_ReadsATopicAgainBeforeItRejects(t *testing.T) {
 func TestAgent_RejectsWhileTheJournalIsFull(t *testing.T) {
 	r := newRig(t, "--bytes-max", "1048576")
 	c, value := r.dial(r.kafka), strings.Repeat("x", 400_000)
-	r.mustPost("orders?partition=0", value)
-	r.wantValues("orders", value)
+	const first = "small" // so that no room appears when its checkpoint is saved
+	r.mustPost("orders?partition=0", first)
+	r.wantValues("orders", first)
 	r.cluster.StopBroker(0)
-	stored := []string{value}
+	stored := []string{first}
 	status, text := r.post("orders?partition=0", value)
 	for ; status == 200; status, text = r.post("orders?partition=0", value) {
 		stored = append(stored, value)

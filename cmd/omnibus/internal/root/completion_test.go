@@ -89,7 +89,7 @@ func TestFlagsHaveTheirValues(t *testing.T) {
 		{[]string{"doctor", "-o", ""}, []string{"text", "json"}, noFiles},
 		{[]string{"consume", "-X", "linger"}, []string{"linger.ms="}, noSpace},
 		{[]string{"consume", "-X", "enable.idempotence="}, []string{"enable.idempotence=true", "enable.idempotence=false"}, noFiles},
-		{[]string{"consume", "-X", "sasl.oauthbearer.assertion.claim.i"}, nil, noSpace},
+		{[]string{"consume", "-X", "transaction.two"}, nil, noSpace},
 		{[]string{"topic", "list", "--config", ""}, []string{"properties", "conf", "config", "yaml", "yml"}, extension},
 		{[]string{"consume", "--dialect", ""}, []string{"java", "librdkafka", "rpk"}, noFiles},
 		{[]string{"consume", "--dialect", "librdkafka", "-X", "queue.buffering.max.m"}, []string{"queue.buffering.max.messages=", "queue.buffering.max.ms="}, noSpace},
