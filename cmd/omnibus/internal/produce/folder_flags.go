@@ -44,8 +44,11 @@ func (w *options) needsFolderMode(args []string, given func(flag string) bool) b
 	isPattern := func(name string) bool { // on Windows, a simple pattern has always been a list
 		return follow.IsPattern(name) && (runtime.GOOS != "windows" || w.Follow || strings.Contains(name, "**") || follow.IsFolder(w.Resume))
 	}
-	return slices.ContainsFunc(args, follow.IsFolder) || slices.ContainsFunc(args, isPattern) || slices.ContainsFunc(folderFlagNames, given) ||
-		w.Follow && len(args) > 1 || w.Input.RecordStart != "" || follow.HasTable(w.Resume)
+
+	namesOpenSet := slices.ContainsFunc(args, follow.IsFolder) || slices.ContainsFunc(args, isPattern)
+	followsSeveral := w.Follow && len(args) > 1
+	hasJournalFlag := slices.ContainsFunc(folderFlagNames, given) || w.Input.RecordStart != ""
+	return namesOpenSet || followsSeveral || hasJournalFlag || follow.HasTable(w.Resume)
 }
 
 // flagPosition is a flag's value that records where the flag stands among the arguments.

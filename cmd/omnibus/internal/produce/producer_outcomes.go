@@ -51,8 +51,8 @@ func (s *producerSink) onFailure(err *omnibus.RecordError) {
 // isFatal reports whether every further record would fail for the same reason. If each record names its own topic, a topic
 // without write permission does not affect the others.
 func (s *producerSink) isFatal(err error) bool {
-	return errors.Is(err, kerr.TopicAuthorizationFailed) && s.Topic != "" || errors.Is(err, kerr.ClusterAuthorizationFailed) ||
-		errors.Is(err, omnibus.ErrHalted)
+	onlyTopicDenied := s.Topic != "" && errors.Is(err, kerr.TopicAuthorizationFailed)
+	return onlyTopicDenied || errors.Is(err, kerr.ClusterAuthorizationFailed) || errors.Is(err, omnibus.ErrHalted)
 }
 
 // flush waits until all records have outcomes that count.

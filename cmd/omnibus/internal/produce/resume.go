@@ -178,7 +178,9 @@ func (b *bookmarkSink) openBookmark(ctx context.Context, requestSize int) (*foll
 		Config: b.followConfig(), Options: b.inputFlags, Again: b.resendsInDoubt(), OwnTimestamps: stamped || b.Input.Format != "lines",
 		SyncDeadLetters: func() error { return b.dlq.Sync() },
 	}
-	c.RecordBytesMax, c.Recover, c.Notify = requestSize, b.factory.Recover, b.errors.printLine
+	c.RecordBytesMax = requestSize
+	c.Recover = b.factory.Recover
+	c.Notify = b.errors.printLine
 	return follow.OpenBookmark(ctx, c)
 }
 
@@ -312,7 +314,11 @@ func (b *bookmarkSink) finishResume(s *Summary) error {
 	if len(found.Failed) > 0 {
 		s.status.badInput, s.status.unread = true, true
 	}
-	s.Missing, s.Doubts, s.LostByKafka = b.missing, b.doubts, b.producer.Stats().DataLosses > 0
+
+	s.Missing = b.missing
+	s.Doubts = b.doubts
+	s.LostByKafka = b.producer.Stats().DataLosses > 0
+
 	unsaved := b.dlq.Sync() != nil
 	if s.Unknown == 0 && !unsaved {
 		if r.checkpointer.MarkFinished(); s.Complete && r.checkpointer.UnconfirmedRecords() == 0 {
