@@ -73,7 +73,7 @@ func (f *follower) applyGrowth(k *look, now time.Time) {
 	s.file.close()
 	f.place(s, k.streams[0], now)
 
-	if !wasOpen && f.disk.open > f.handlesMax {
+	if !wasOpen && !f.hasHandleFor(s.file) {
 		s.file.close()
 	}
 	l.entries = k.entries

@@ -24,8 +24,12 @@ func (s *site) started() *rounds {
 func (s *site) finishAll(r *rounds) (names []string) {
 	s.must(r.scan())
 	for _, t := range r.collect(time.Now()) {
-		text, err := t.stream.file.readSum(0, t.to)
+		disk := *t.stream.file // as a reading does, so that the stream's file is not left open
+		disk.handle = disk.handle.share()
+		text, err := disk.readSum(0, t.to)
+		disk.close()
 		s.must(err)
+
 		t.stream.Progress.Sent = text
 		names = append(names, strings.TrimPrefix(t.stream.Path, s.dir+string(os.PathSeparator)))
 	}
@@ -53,6 +57,23 @@ func TestLook_KeepsWhatItHasReadIfItFails(t *testing.T) {
 	s.must(r.scan())
 	if len(l.streams) != 2 || l.wait {
 		t.Errorf("the archive was read again: %d streams, waiting: %v", len(l.streams), l.wait)
+	}
+}
+
+// On Windows no file may stay open: it would keep the logger from using its name again.
+func TestScan_OpensNoFileAboveTheLimit(t *testing.T) {
+	s := newSite(t, "", "*.log")
+	s.write("app.log", "first\n")
+	r := s.started()
+	r.handlesMax = 0
+	l := r.logs[s.path("app.log")]
+	l.streams[0].file.close()
+
+	// The file is as it was, so this look need not read it.
+	r.markStale(l)
+	s.must(r.scan())
+	if r.disk.open != 0 {
+		t.Errorf("%d files are open, want none", r.disk.open)
 	}
 }
 

@@ -266,13 +266,22 @@ func (f *follower) closeSpareFiles(k *look) {
 	}
 
 	for _, disk := range k.files {
+		wasOpen := k.log.lastSeen(disk.status.inode).sharedHandle() != nil
 		switch p := holds[&disk.file]; {
 		case p == nil || disk.role == dormant || (disk.Packed && !p.isUnfinished()):
 			disk.close()
-		case f.disk.open > f.handlesMax && k.log.lastSeen(disk.status.inode).sharedHandle() == nil:
+		case !wasOpen && !f.hasHandleFor(disk):
 			disk.close()
 		default:
 			disk.open() // it is closed if an earlier look has read it; a failure shows at the next one
 		}
 	}
+}
+
+// hasHandleFor reports whether the open files are within the limit if disk is one of them.
+func (f *follower) hasHandleFor(disk *diskFile) bool {
+	if disk.handle == nil {
+		return f.disk.open < f.handlesMax
+	}
+	return f.disk.open <= f.handlesMax
 }
