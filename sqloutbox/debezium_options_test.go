@@ -33,7 +33,7 @@ func TestDebezium_SendsTombstonesAndTraces(t *testing.T) {
 		o.createWith(sqloutbox.CreateOptions{Layout: sqloutbox.LayoutDebezium}) // with the saved settings
 		for _, topic := range []string{"orders", "no topic"} {
 			for id, e := range events {
-				if _, err := o.db.Exec(insert, id, topic, e.payload, e.trace); err != nil {
+				if _, err := o.db.Exec(insert, fmt.Sprint(id), topic, e.payload, e.trace); err != nil {
 					o.Fatal(err)
 				}
 			}

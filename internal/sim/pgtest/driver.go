@@ -48,7 +48,7 @@ func (s *Server) Connector(dial pgconn.DialFunc) driver.Connector {
 	return stdlib.GetConnector(*config)
 }
 
-// parseURL chooses statements without names, which also work behind a pooler.
+// parseURL chooses statements without names, as the command does.
 func parseURL(url string) (*pgx.ConnConfig, error) {
 	config, err := pgx.ParseConfig(url)
 	if err != nil {

@@ -70,8 +70,13 @@ func (p *Pooler) URL() string {
 	return fmt.Sprintf("postgres://test@127.0.0.1:%d/postgres?sslmode=disable", p.port)
 }
 
-// Open returns a database handle.
+// Open returns a database handle of pgx, in the mode that the manual gives for a pooler. In other modes a statement takes two round
+// trips, which may reach different sessions.
 func (p *Pooler) Open(t testing.TB) *sql.DB {
 	t.Helper()
-	return Open(t, p.URL())
+	db, err := sql.Open("pgx", p.URL()+"&default_query_exec_mode=exec")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return db
 }
