@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -83,6 +84,9 @@ func TestScan_SendsTheOldestArchivesWhileOthersAreNotExamined(t *testing.T) {
 	r := s.started()
 	r.portion = 1
 	s.finishAll(r)
+
+	// Wine would give the inode's number to a later file, and has no time of creation to tell the two apart.
+	s.must(os.Link(s.path("app.log"), filepath.Join(t.TempDir(), "kept")))
 
 	s.write("app.log", strings.Repeat("more\n", window))
 	for n := 4; n > 0; n-- {
