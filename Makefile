@@ -7,7 +7,7 @@
 # make perf       the tests that measure time, CPU or memory, on a machine that does nothing else
 # make check      another name of make test
 # make fuzz    each fuzz test of all modules for FUZZTIME, two minutes if it is not set
-# make bench   what this producer and others cost, into docs/benchmarks.md and docs/bench.svg: about an hour on a machine
+# make bench   what this producer and others cost, into docs/benchmarks.md and docs/bench.svg: about 90 minutes on a machine
 #              that does nothing else; with Java 17 and Maven also Kafka's own producer and a real cluster, with a C
 #              compiler also librdkafka, on Linux also links with latency, loss, low bandwidth and outages;
 #              PARTS=strain,steady,cpu,network,kafka measures and rewrites only the named sections; ROUNDS shortens steady and cpu

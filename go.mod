@@ -12,10 +12,10 @@ require (
 	github.com/bufbuild/protocompile v0.14.1
 	github.com/dlclark/regexp2 v1.11.0
 	github.com/go-json-experiment/json v1.27.2
-	github.com/go-sql-driver/mysql v1.10.2
+	github.com/go-sql-driver/mysql v1.10.2 // GHSA-9qjq-77h9-895w
 	github.com/gofrs/flock v0.12.1
 	github.com/itchyny/gojq v0.12.21
-	github.com/jackc/pgx/v5 v5.14.1
+	github.com/jackc/pgx/v5 v5.14.1 // GHSA-m6r9-8553-h4xj
 	github.com/jcmturner/gokrb5/v8 v8.4.4
 	github.com/jhump/protoreflect/v2 v2.0.1
 	github.com/klauspost/compress v1.21.1
