@@ -126,6 +126,8 @@ func TestWatermillsOwnSuitePasses(t *testing.T) {
 		}
 		return newPublisher(t, kafka.PublisherConfig{Brokers: brokers, Marshaler: marshaler}), subscriber
 	}
-	tests.TestPubSub(t, tests.Features{ConsumerGroups: true, GuaranteedOrder: true, Persistent: true},
-		func(t *testing.T) (message.Publisher, message.Subscriber) { return inGroup(t, "test") }, inGroup)
+
+	// The tests run at once. In a shared group, their rebalances could keep one without messages for longer than it waits.
+	inOwnGroup := func(t *testing.T) (message.Publisher, message.Subscriber) { return inGroup(t, t.Name()) }
+	tests.TestPubSub(t, tests.Features{ConsumerGroups: true, GuaranteedOrder: true, Persistent: true}, inOwnGroup, inGroup)
 }
