@@ -17,8 +17,11 @@ type batch struct {
 
 func (b *batch) add(record *omnibus.Record) {
 	b.records = append(b.records, *record)
-	own, first := &b.records[len(b.records)-1], len(b.headers)
-	own.Key, own.Value = b.copy(own.Key), b.copy(own.Value)
+	own := &b.records[len(b.records)-1]
+	own.Key = b.copy(own.Key)
+	own.Value = b.copy(own.Value)
+
+	first := len(b.headers)
 	for _, h := range own.Headers {
 		b.headers = append(b.headers, omnibus.Header{Key: h.Key, Value: b.copy(h.Value)})
 	}
@@ -36,9 +39,12 @@ func (b *batch) copy(text []byte) []byte {
 
 // isFull reports whether the batch has reached its limits, or most records unless that is 0.
 func (b *batch) isFull(most int) bool {
-	return len(b.bytes) >= batchBytesMax || len(b.records) >= batchRecordsMax || most > 0 && len(b.records) >= most
+	hasMost := most > 0 && len(b.records) >= most
+	return hasMost || len(b.bytes) >= batchBytesMax || len(b.records) >= batchRecordsMax
 }
 
 func (b *batch) reset() {
-	b.records, b.bytes, b.headers = b.records[:0], b.bytes[:0], b.headers[:0]
+	b.records = b.records[:0]
+	b.bytes = b.bytes[:0]
+	b.headers = b.headers[:0]
 }

@@ -9,11 +9,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -181,77 +179,6 @@ func (b *Bookmark) acquire(ctx context.Context) error {
 	return nil
 }
 
-func (b *Bookmark) load(ctx context.Context) (err error) {
-	c := &b.config
-	if err := b.readState(ctx); err != nil {
-		return err
-	}
-	s := &b.state
-	s.header, s.Followed, c.Input.KeepPlainCRLF = bookmarkHeader, c.Follow, s.Options[CRLFEndsLines] != "true"
-	c.Input.UnpacksRaw = s.Options[RawKeepsBytes] == ""
-	if kept, err := strconv.Atoi(s.Options[RequestSize]); err == nil {
-		c.RecordBytesMax = kept
-	}
-	if b.follower, err = newFollower(ctx, c.Config, s.Table, !c.Follow); err != nil {
-		return err
-	}
-	s.Table = table{}
-
-	b.isBookmark = true
-	b.copied = isCopiedState(c.State, s.Created)
-	b.save = b.write
-	if err := b.start(ctx); err != nil {
-		return err
-	}
-	if b.restoreExtents(); b.stops && b.begun && !c.Again {
-		return fmt.Errorf("the files have changed since the last run, as reported above: if one was rotated or renamed, list it too, or follow the log; "+
-			"--on-doubt again continues without what is missing, and sends each changed file from its beginning; %s", ResendAdvice(c.State))
-	}
-	if err := b.openSource(); err != nil {
-		return err
-	}
-	if err := b.write(); err != nil || b.lastID > 0 || !c.ExitAtEnd || exists(c.Files[0]) {
-		return err
-	}
-	return fmt.Errorf("input file %s: %w", c.Files[0], fs.ErrNotExist)
-}
-
-// readState reads the state, or begins a new one. As long as nothing was sent, the job may change.
-func (b *Bookmark) readState(ctx context.Context) (err error) {
-	c, s := &b.config, &b.state
-	if *s, err = readBookmark(ctx, c.State, &c.Config); err == nil {
-		// A run that was killed while it replaced the file may have left that undone. A power failure would then bring the older one back.
-		err = sysfile.SyncDir(filepath.Dir(c.State))
-	}
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	if isCopiedState(c.State, s.Created) {
-		c.Notify(fmt.Sprintf("the bookmark %s was copied or restored: if its original was used after %s, lines may be duplicated; "+
-			"if you return to the original, it cannot know what this copy has sent", c.State, s.Created.Format(time.RFC3339)))
-	}
-	b.begun, b.complete = s.mayHaveSent(), s.Settled && s.Finished
-	switch differs := s.checkSameJob(c); {
-	case b.begun && differs != nil:
-		return fmt.Errorf("%w; %s", differs, ResendAdvice(c.State))
-	case b.begun, differs == nil && (c.Follow || c.deadLetterBytes() > 0): // a dead letter is progress too
-		if c.deadLetterBytes() < s.LettersFrom && c.DeadLetters != "" {
-			s.LettersFrom = 0
-		}
-		return nil
-	}
-	fresh := bookmarkState{Topic: c.Topic, Options: c.Options, LettersFrom: c.deadLetterBytes()}
-	if s.Followed && c.Follow { // the files may have been rotated since
-		fresh.Table = s.Table
-		for i := range fresh.Table.Rows {
-			p := &fresh.Table.Rows[i].Progress
-			p.rewind()
-		}
-	}
-	*s, b.complete = fresh, false
-	return nil
-}
-
 // deadLetterBytes returns the size of the dead-letter file, or 0 if there is none.
 func (c *Config) deadLetterBytes() int64 {
 	s, _ := statPath(c.DeadLetters)
@@ -275,7 +202,8 @@ func (b *Bookmark) write() error {
 	}
 	err := writeStateFile(b.State, func(file *os.File) ([]byte, error) {
 		s := b.state
-		s.Table, s.Created = b.table(), sysfile.CreationTimeOfOpen(file)
+		s.Table = b.table()
+		s.Created = sysfile.CreationTimeOfOpen(file)
 		return json.Marshal(&s)
 	})
 	if err != nil {
@@ -311,11 +239,17 @@ func (b *Bookmark) Save(c checkpoint.Checkpoint) error {
 	defer b.mu.Unlock()
 	s := &b.state
 	topic := c.Topics[s.Topic]
-	s.ClusterID, s.TopicID, s.Partitions, s.Marks, s.SavedAt = cmp.Or(c.ClusterID, s.ClusterID), topic.ID, topic.Partitions, topic.ByPartition, c.At
+	s.ClusterID = cmp.Or(c.ClusterID, s.ClusterID)
+	s.TopicID = topic.ID
+	s.Partitions = topic.Partitions
+	s.Marks = topic.ByPartition
+	s.SavedAt = c.At
 	if !b.begun { // otherwise the rule is saved already, or is a guess until ConfirmPartitioner
 		s.Rule = topic.Rule
 	}
-	s.Finished, s.Settled = false, false
+
+	s.Finished = false
+	s.Settled = false
 	b.acknowledge(b.finishedPoints())
 	return b.write()
 }

@@ -24,8 +24,13 @@ const (
 
 // mayAdd reports whether a job that has begun without a flag may get it. Any later row or file can ask for these.
 func (c *Config) mayAdd(flag string) bool {
-	return flag == "--quotes" && c.Input.Format == "tsv" ||
-		flag == "--encoding" && decoding.KeepsLines(c.Input.Encoding, cmp.Or(string(c.Input.Delimiter), "\n"))
+	switch flag {
+	case "--quotes":
+		return c.Input.Format == "tsv"
+	case "--encoding":
+		return decoding.KeepsLines(c.Input.Encoding, cmp.Or(string(c.Input.Delimiter), "\n"))
+	}
+	return false
 }
 
 // checkSameJob returns an error if the topic or the options differ from those that the job was begun with.
@@ -37,7 +42,8 @@ func (s *bookmarkState) checkSameJob(c *BookmarkConfig) error {
 		return fmt.Errorf("%s was followed across rotations: continue with --follow", c.Files[0])
 	}
 	for _, name := range slices.Sorted(slices.Values(slices.AppendSeq(slices.Collect(maps.Keys(s.Options)), maps.Keys(c.Options)))) {
-		before, now := s.Options[name], c.Options[name]
+		before := s.Options[name]
+		now := c.Options[name]
 		staysAsBegun := name == PartitionerClass || name == CRLFEndsLines || name == RawKeepsBytes
 		staysForNow := name == RequestSize && !s.Settled
 
@@ -61,7 +67,8 @@ func (b *Bookmark) PinSetting(name, value string) (kept string, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	s := &b.state
-	if before, known := s.Kept[name]; known && (before == value || b.begun && !s.Settled) {
+	hasOpenRecords := b.begun && !s.Settled
+	if before, known := s.Kept[name]; known && (before == value || hasOpenRecords) {
 		return before, nil
 	}
 	if s.Kept == nil {
@@ -76,11 +83,14 @@ func (b *Bookmark) PinSetting(name, value string) (kept string, err error) {
 func (b *Bookmark) BufferMemory(asked, requestBytes int64) (int64, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	s, before := &b.state, b.state.BufferBytesMin
+	s := &b.state
+	before := s.BufferBytesMin
 	if !s.Settled {
 		asked = max(asked, before)
 	}
-	if s.BufferBytesMin = min(asked, requestBytes); b.begun && !s.Settled && s.BufferBytesMin > before {
+
+	s.BufferBytesMin = min(asked, requestBytes)
+	if b.begun && !s.Settled && s.BufferBytesMin > before {
 		return asked, b.write() // this run may send before it saves
 	}
 	return asked, nil

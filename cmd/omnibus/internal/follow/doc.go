@@ -16,10 +16,12 @@
 //	pattern.go, names.go, listing.go   which files belong to which log; links.go for links, moved.go for rows that change their log
 //	snapshot.go, file.go               what their texts are now; growth.go and backlog.go keep a look short
 //	decide.go                          which file holds which row of table.go, by the rules of holders.go, copies.go, order.go and report.go
-//	scan.go, round.go, ending.go       the loop, what is read next, and whether its last line is whole
-//	reading.go                         text to records and progress, with package input
+//	scan.go, apply.go                  the loop that keeps the table up to date
+//	round.go, ending.go                what is read next, and whether its last line is whole
+//	reading.go, marks.go               text to records and progress, with package input; preambles.go for what a file passes on
 //	journal.go                         one sink: records and progress are stored together
-//	bookmark.go, extents.go            the other: records go to the producer, and a restart reads the same extents again
+//	bookmark.go, extents.go            the other: records go to the producer, and points.go turns their outcomes into progress
+//	restart.go                         its start, which reads the same extents again
 //
 // A journal lets lines outlive their files, but costs a bulk import six times the CPU time. So there are both sinks.
 //

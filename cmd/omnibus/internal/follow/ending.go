@@ -81,8 +81,7 @@ type verdict struct {
 
 // endsWithWholeRecord reports whether the text ends without a newline, but with JSON that parses or with a row that has all its columns.
 func (f *follower) endsWithWholeRecord(s *stream) (bool, error) {
-	disk := *s.file
-	disk.handle = disk.handle.share()
+	disk := s.file.withOwnHandle()
 	if err := disk.open(); err != nil {
 		return false, err
 	}

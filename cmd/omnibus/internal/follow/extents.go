@@ -7,23 +7,16 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
-	"maps"
 	"slices"
 	"sort"
-	"strings"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
 	decoding "github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
 )
-
-// pointsMax limits the points that wait for acknowledgements.
-const pointsMax = 1000
 
 // extent is the text of a stream from its progress up to a length. The last extent grows with its stream without a save, unless it is
 // Final.
@@ -39,15 +32,6 @@ type extent struct {
 	replayed bool // an earlier run has planned it
 	appended bool // its unread text did not exist when this run began
 	read     bool // up to To
-}
-
-// point is a progress that may be saved once the records before its position have outcomes.
-type point struct {
-	position uint64
-	last     map[int32]uint64 // the last position of each partition since the point before
-	extent   *extent
-	progress progress
-	ends     bool // the extent
 }
 
 // origin tells the file of the positions from first on.
@@ -81,116 +65,40 @@ type source struct {
 	}
 }
 
-// restoreExtents finds the streams of the saved extents. One whose text is gone stops the start, and is dropped with --on-doubt again.
-// The checkpoints then find out which records the topic has in its place.
-func (b *Bookmark) restoreExtents() {
-	s, byID := &b.state, make(map[int64]*stream)
-	for _, l := range b.logs {
-		for _, stream := range l.streams {
-			byID[stream.ID] = stream
-		}
-	}
-	if n := len(s.Extents); n > 0 && !s.Extents[n-1].Final {
-		if e := s.Extents[n-1]; byID[e.Stream] != nil && !byID[e.Stream].altered {
-			e.To, e.Final = max(e.To, byID[e.Stream].Seen.Len), b.needsWholeFile() || byID[e.Stream].Seen.Packed
-		}
-	}
-	s.Extents = slices.DeleteFunc(s.Extents, func(e *extent) bool {
-		stream := byID[e.Stream]
-		if e.stream, e.replayed = stream, true; stream != nil && !stream.altered && stream.Role != dormant {
-			stream.acked = new(stream.Progress)
-			return false
-		}
-		s.Next, s.LettersFrom = max(s.Next, e.First, s.unusedPosition()), b.deadLetterBytes()
-		switch {
-		case e.To == 0, stream != nil && e.To <= stream.Progress.finishedBytes():
-		case stream != nil && stream.Role == dormant:
-			b.say(message{kindGap, stream.Path + " was not sent completely, and is not among the files: list it again, under any name", true})
-		case stream != nil && !stream.lost:
-			stream.lost = true
-			b.reportLoss(lossOf(&stream.row, 0))
-			fallthrough
-		default:
-			b.stops = true
-		}
-		return true
-	})
-	for _, e := range s.Extents {
-		if e.First > 0 {
-			b.addOrigin(e)
-		}
-	}
-}
-
-// openSource checks the files that were not begun, and plans the first extents.
-func (b *Bookmark) openSource() error {
-	empty, err := b.Input.Open(input.Sources{Stream: &input.Stream{Reader: strings.NewReader(""), Warnings: &b.warnings}})
-	if err != nil {
-		return err
-	}
-	b.plain, b.location, b.last, b.tagOf = empty.SupportsFastPath(), empty.LocationOf(1), make(map[int32]uint64), -1
-	empty.Close()
-	var errs []error
-	for _, name := range slices.Sorted(maps.Keys(b.logs)) {
-		for _, disk := range b.logs[name].files {
-			if !b.Follow && disk.broken != nil && !disk.Packed {
-				errs = append(errs, disk.broken)
-			}
-		}
-		for _, s := range b.logs[name].streams {
-			if b.hasWork(s) {
-				b.total += s.Seen.Len - s.Progress.Start.Text.N
-				errs = append(errs, b.checkIsText(s))
-			}
-		}
-	}
-	if b.Follow {
-		b.total = -1
-	}
-	if len(b.state.Extents) == 0 {
-		b.state.LettersFrom = b.deadLetterBytes()
-		b.plan(b.collect(time.Now()))
-	}
-	if len(b.state.Extents) > 0 && b.state.Extents[0].stream.Progress.Skip == 0 { // a doubt about the checkpoints names this line
-		b.assignPositions(b.state.Extents[0])
-	}
-	return errors.Join(errs...)
-}
-
-func (b *Bookmark) checkIsText(s *stream) error {
-	if b.Follow || s.Progress.finishedBytes() > 0 {
-		return nil
-	}
-	disk := *s.file
-	if disk.handle = disk.handle.share(); disk.open() != nil {
-		return nil // the reading reports it
-	}
-	defer disk.close()
-	text, _ := disk.from(0)
-	defer text.Close()
-	if err := b.Input.CheckIsText(text, s.Progress.Preamble); err != nil {
-		return fmt.Errorf("%s: %w", b.selector.displayName(s), err)
-	}
-	return nil
-}
-
 // plan adds the extents for tasks. It reports whether they must be saved before they are read.
 func (b *Bookmark) plan(tasks []task) (changed bool) {
-	s := &b.state
+	appended := b.count > 1
 	for _, t := range tasks {
-		if t.stream.acked == nil {
-			t.stream.acked = new(t.stream.Progress)
+		s := t.stream
+		if s.acked == nil {
+			s.acked = new(s.Progress)
 		}
-		t.stream.tried = attempt{t.seen, t.ending}
-		if n := len(s.Extents); n > 0 && s.Extents[n-1].stream == t.stream && !s.Extents[n-1].Final && t.ending != final {
-			e := s.Extents[n-1]
-			e.To, e.read, e.appended = t.to, false, b.count > 1
+		s.tried = attempt{t.seen, t.ending}
+
+		if last := b.state.lastExtent(); last.mayGrowBy(t) {
+			last.To = t.to
+			last.read = false
+			last.appended = appended
 			continue
 		}
-		s.Extents = append(s.Extents, &extent{Stream: t.stream.ID, To: t.to, Final: t.ending == final, stream: t.stream, appended: b.count > 1})
+
+		b.state.Extents = append(b.state.Extents, &extent{Stream: s.ID, To: t.to, Final: t.ending == final, stream: s, appended: appended})
 		changed = true
 	}
 	return changed
+}
+
+// lastExtent returns nil if there is none.
+func (s *bookmarkState) lastExtent() *extent {
+	if len(s.Extents) == 0 {
+		return nil
+	}
+	return s.Extents[len(s.Extents)-1]
+}
+
+// mayGrowBy reports whether a task only continues the extent. e may be nil.
+func (e *extent) mayGrowBy(t task) bool {
+	return e != nil && e.stream == t.stream && !e.Final && t.ending != final
 }
 
 // NothingLeftToSend reports whether earlier runs have sent all of a list. It may only be called before Next.
@@ -212,6 +120,7 @@ func (b *Bookmark) Next(ctx context.Context) (*omnibus.Record, error) {
 				return nil, err
 			}
 		}
+
 		record, err := b.reading.records.Next(ctx)
 		if err == nil {
 			b.reading.noteRecord(record.Tag)
@@ -221,18 +130,23 @@ func (b *Bookmark) Next(ctx context.Context) (*omnibus.Record, error) {
 			b.Assigned(-1, bad.Tag)
 			return nil, err
 		}
-		if err != io.EOF && !(b.Follow && errors.Is(err, errChanged)) {
+
+		switch {
+		case err == io.EOF:
+			b.addPoint(b.reading.markEnd(), true)
+		case b.mayRetry(err):
+			b.retrying = true
+			b.addPoint(b.reading.markReturned(), false)
+		default:
 			b.failed = ctx.Err() == nil && !errors.Is(err, errChanged) && errors.As(err, new(*decoding.ReadError))
 			return nil, err
-		}
-		if b.retrying = err != io.EOF; b.retrying {
-			b.addPoint(b.reading.markReturned(), false)
-		} else {
-			b.addPoint(b.reading.markEnd(), true)
 		}
 		b.closeReading()
 	}
 }
+
+// mayRetry reports whether a reading has failed only because its log was rotated meanwhile.
+func (b *Bookmark) mayRetry(err error) bool { return b.Follow && errors.Is(err, errChanged) }
 
 // beginReading opens the next extent, and waits for one if there is none.
 func (b *Bookmark) beginReading(ctx context.Context) error {
@@ -241,44 +155,65 @@ func (b *Bookmark) beginReading(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if err = b.countSkipped(ctx, e.stream); err == nil {
+
+		err = b.countSkipped(ctx, e.stream)
+		if err == nil {
 			err = b.open(e)
 		}
-		if b.retrying = b.Follow && errors.Is(err, errChanged); err == nil {
+		if err == nil {
 			return nil
-		} else if !b.retrying {
+		}
+		if !b.mayRetry(err) {
 			return &decoding.ReadError{Name: e.stream.Path, Err: err}
 		}
+		b.retrying = true
 	}
 }
 
 func (b *Bookmark) nextExtent(ctx context.Context) (*extent, error) {
+	if b.retrying {
+		if err := b.rescan(ctx); err != nil {
+			return nil, err
+		}
+	}
+
 	for {
-		if b.retrying {
-			if err := b.rescan(ctx); err != nil {
-				return nil, err
-			}
+		if e := b.firstUnread(); e != nil {
+			b.current = e
+			return e, nil
 		}
-		b.mu.Lock()
-		i, _ := slices.BinarySearchFunc(b.state.Extents, false, func(e *extent, _ bool) int { return trueLast(!e.read, true) })
-		if i < len(b.state.Extents) {
-			b.current = b.state.Extents[i]
-			b.mu.Unlock()
-			return b.current, nil
-		}
-		b.mu.Unlock()
+
 		tasks, err := b.next(ctx)
 		if err != nil {
 			return nil, err
 		}
-		b.mu.Lock()
-		if b.plan(tasks) {
-			err = b.write()
-		}
-		if b.mu.Unlock(); err != nil {
+		if err := b.planAndSave(tasks); err != nil {
 			return nil, err
 		}
 	}
+}
+
+// firstUnread returns nil if all extents were read.
+func (b *Bookmark) firstUnread() *extent {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+
+	extents := b.state.Extents
+	i := sort.Search(len(extents), func(i int) bool { return !extents[i].read })
+	if i == len(extents) {
+		return nil
+	}
+	return extents[i]
+}
+
+func (b *Bookmark) planAndSave(tasks []task) error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+
+	if changed := b.plan(tasks); changed {
+		return b.write()
+	}
+	return nil
 }
 
 // rescan finds the file that has the current extent now. If its text is gone, the extent ends where the reading has got to.
@@ -288,19 +223,32 @@ func (b *Bookmark) rescan(ctx context.Context) error {
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	e := b.current
 	b.markStale(e.stream.log)
-	b.retrying, b.again = false, true
+	b.retrying = false
+	b.again = true
 	if err := b.scan(); err != nil {
 		return err
 	}
+
 	if s := e.stream; s.file == nil || s.Seen.Len < e.To {
-		e.To, e.Final, e.read, s.tried = s.Progress.Sent.N, true, true, attempt{}
-		b.state.Next = max(b.state.Next, b.state.unusedPosition())
-		b.points = append(b.points, point{position: b.state.Next, extent: e, progress: s.Progress, ends: true})
+		b.cutShort(e)
 		return b.write()
 	}
 	return nil
+}
+
+// cutShort ends an extent at its stream's progress.
+func (b *Bookmark) cutShort(e *extent) {
+	s := e.stream
+	s.tried = attempt{}
+	e.To = s.Progress.Sent.N
+	e.Final = true
+	e.read = true
+
+	b.state.Next = max(b.state.Next, b.state.unusedPosition())
+	b.points = append(b.points, point{position: b.state.Next, extent: e, progress: s.Progress, ends: true})
 }
 
 // assignPositions gives the lines of an extent their positions, unless they have them.
@@ -314,11 +262,15 @@ func (b *Bookmark) assignPositions(e *extent) {
 func (b *Bookmark) open(e *extent) (err error) {
 	b.mu.Lock()
 	b.assignPositions(e)
-	t, offset := task{stream: e.stream, to: e.To, ending: paused}, e.First-e.Line
-	if b.mu.Unlock(); e.Final {
+	offset := e.First - e.Line
+	t := task{stream: e.stream, to: e.To, ending: paused}
+	if e.Final {
 		t.ending = final
 	}
-	if b.reading, err = b.read(t, b.Input, offset, max(b.skipTo, offset+1)-offset-1, &b.warnings); err != nil {
+	b.mu.Unlock()
+
+	skippedLines := max(b.skipTo, offset+1) - offset - 1
+	if b.reading, err = b.read(t, b.Input, offset, skippedLines, &b.warnings); err != nil {
 		return err
 	}
 	b.reading.onBlock = func() error {
@@ -334,131 +286,6 @@ func (b *Bookmark) closeReading() {
 		b.reading.close()
 		b.reading = nil
 	}
-}
-
-// Assigned must be called with the partition of each record, whether or not it is sent.
-func (b *Bookmark) Assigned(partition int32, position uint64) {
-	if b.tagOf >= 0 {
-		b.last[b.tagOf] = b.tag
-	}
-	b.tagOf, b.tag = partition, position
-}
-
-// addPoint commits a mark of the reading. The records before it have been handed to the producer.
-func (b *Bookmark) addPoint(m mark, ends bool) {
-	p := point{position: b.reading.offset + m.Lines + 1, extent: b.current, progress: m.progress, ends: ends}
-	if b.tag < p.position {
-		b.Assigned(-1, b.tag)
-	}
-	p.last, b.last = b.last, make(map[int32]uint64)
-	b.done.Add(max(0, m.Sent.N-b.reading.from.Sent.N))
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.reading.commit(m)
-	b.state.Next, b.current.read = max(b.state.Next, p.position), ends
-	if n := len(b.points); n >= pointsMax && b.points[n-1].extent == p.extent {
-		maps.Copy(b.points[n-1].last, p.last)
-		p.last, b.points = b.points[n-1].last, b.points[:n-1]
-	}
-	b.points = append(b.points, p)
-}
-
-// finishedPoints returns the number of points before which the checkpoints have an outcome for each record.
-func (b *Bookmark) finishedPoints() int {
-	marks, open := b.state.Marks, ^uint64(0)
-	for _, m := range marks {
-		for _, rejected := range m.Rejected { // not finished until it is in the dead-letter file
-			open = min(open, rejected)
-		}
-	}
-	for i, p := range b.points {
-		for partition, last := range p.last {
-			if marks[partition].From <= last {
-				return i
-			}
-		}
-		if p.position > open {
-			return i
-		}
-	}
-	return len(b.points)
-}
-
-// acknowledge makes the first n points the progress that is saved, and drops the extents before them.
-func (b *Bookmark) acknowledge(n int) {
-	s, finished := &b.state, 0
-	for _, p := range b.points[:n] {
-		p.extent.stream.acked = new(p.progress)
-	}
-	if n > 0 {
-		last := b.points[n-1]
-		if finished = slices.Index(s.Extents, last.extent); last.ends && last.extent.Final {
-			finished++
-		}
-	}
-	if b.points = slices.Delete(b.points, 0, n); len(b.points) == 0 && len(s.Extents) == 1 && s.Extents[0].read && s.Extents[0].stream.Gone != 0 {
-		finished = 1 // it cannot grow any more
-	}
-	b.dropExtents(finished)
-}
-
-// dropExtents removes the first n extents. A stream without any then saves its own progress.
-func (b *Bookmark) dropExtents(n int) {
-	s, dropped := &b.state, make(map[*stream]bool)
-	for _, e := range s.Extents[:n] {
-		dropped[e.stream] = true
-	}
-	s.Extents = slices.Delete(s.Extents, 0, n)
-	for _, e := range s.Extents {
-		delete(dropped, e.stream)
-	}
-	for stream := range dropped {
-		stream.acked = nil
-	}
-}
-
-// End describes how a run has ended in which every record that was handed over has its outcome.
-type End struct {
-	// Complete reports whether all of the input was read. Stopped reports whether bad input has ended the run.
-	Complete, Stopped bool
-	// Accepted is the position of the last record that the producer has accepted.
-	Accepted uint64
-	// CaughtUp reports whether no earlier run has sent a record from a position on.
-	CaughtUp func(position uint64) bool
-}
-
-// Settle records such an end. The extents that were not sent are forgotten, so that the files may change until the next run.
-func (b *Bookmark) Settle(end End) error {
-	if r := b.reading; r != nil && b.tag > r.offset+r.from.Lines {
-		if b.tag == end.Accepted && r.records.Unended().Line == 0 {
-			b.addPoint(r.markReturned(), false)
-		} else {
-			b.addPoint(r.markBefore(b.tag), false)
-		}
-	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	s, n := &b.state, b.finishedPoints()
-	if end.Complete {
-		n = len(b.points)
-	}
-	if b.acknowledge(n); end.Complete || len(b.points) == 0 && s.unusedPosition() <= s.Next && end.CaughtUp(s.Next) && !b.isBehind() {
-		b.dropExtents(len(s.Extents))
-		s.LettersFrom = b.deadLetterBytes()
-	}
-	if (end.Stopped || b.failed) && b.current != nil {
-		b.stop(b.current.stream)
-	}
-	s.Settled, s.Finished = true, end.Complete
-	return b.write()
-}
-
-// isBehind reports whether this run has not read again all that an earlier one had.
-func (b *Bookmark) isBehind() bool {
-	if b.current == nil {
-		return slices.ContainsFunc(b.state.Extents, func(e *extent) bool { return e.replayed })
-	}
-	return b.current.First+b.current.stream.Progress.Lines+1-b.current.Line < b.state.Next
 }
 
 // IsAppended reports whether the last record was written after this run began, so that no earlier run can have sent it.
@@ -484,13 +311,19 @@ func (b *Bookmark) addOrigin(e *extent) {
 func (b *Bookmark) LocationOf(position uint64) input.RecordLocation {
 	b.origins.Lock()
 	defer b.origins.Unlock()
-	at, list := b.location, b.origins.list
-	i := sort.Search(len(list), func(i int) bool { return list[i].first > position }) - 1
-	if at.File = b.Files[0]; len(list) > 0 {
-		o := list[max(i, 0)]
-		if at.File = o.name; at.Line > 0 {
-			at.Line = max(position, o.first) - o.offset
-		}
+
+	at := b.location
+	list := b.origins.list
+	if len(list) == 0 {
+		at.File = b.Files[0]
+		return at
+	}
+
+	after := sort.Search(len(list), func(i int) bool { return list[i].first > position })
+	o := list[max(after-1, 0)]
+	at.File = o.name
+	if at.Line > 0 {
+		at.Line = max(position, o.first) - o.offset
 	}
 	return at
 }

@@ -51,7 +51,8 @@ func (h *handle) release() {
 	if h == nil {
 		return
 	}
-	if h.users--; h.users == 0 {
+	h.users--
+	if h.users == 0 {
 		h.Close()
 		*h.count--
 	}
@@ -91,6 +92,13 @@ func (r *diskReader) newFile(e entry, h *handle) *diskFile {
 	f.file = e.file()
 	f.text = f
 	return f
+}
+
+// withOwnHandle returns a copy that is opened and closed independently.
+func (f *diskFile) withOwnHandle() diskFile {
+	own := *f
+	own.handle = f.handle.share()
+	return own
 }
 
 // open opens the file, unless it is open. It returns errChanged if its path has another one now.
@@ -195,13 +203,17 @@ func (f *diskFile) probe(known []version, wasGrowing bool) error {
 		return err
 	}
 	f.broken = err
-	f.sums[[2]int64{0, f.Head.N}], f.sums[[2]int64{f.Len - f.End.N, f.Len}] = f.Head.CRC, f.End.CRC
+	f.sums[[2]int64{0, f.Head.N}] = f.Head.CRC
+	f.sums[[2]int64{f.Len - f.End.N, f.Len}] = f.End.CRC
 	return nil
 }
 
 func (f *diskFile) readVersion(known []version, wasGrowing bool) error {
 	f.status = statOpen(f.handle.File)
-	f.Size, f.Modified, f.ID.Born = f.status.size, f.status.modified, nanos(sysfile.CreationTimeOfOpen(f.handle.File))
+	f.Size = f.status.size
+	f.Modified = f.status.modified
+	f.ID.Born = nanos(sysfile.CreationTimeOfOpen(f.handle.File))
+
 	for _, v := range known {
 		unchanged := v.ID == f.ID && v.Size == f.Size && v.Modified == f.Modified
 		if unchanged && v.Packed && f.mayUnpack() {
@@ -209,16 +221,24 @@ func (f *diskFile) readVersion(known []version, wasGrowing bool) error {
 			return nil
 		}
 	}
+
 	head := f.reader.buffer[:min(window, f.Size)]
 	if err := f.readAt(head, 0); err != nil {
 		return err
 	}
-	if f.Packed = f.Packed || isCompressed(head) && f.mayUnpack(); f.Packed {
+	if isCompressed(head) && f.mayUnpack() {
+		f.Packed = true
+	}
+	if f.Packed {
 		return f.readArchive(wasGrowing)
 	}
+	return f.readEnds(bytes.Clone(head))
+}
+
+// readEnds finds the length and the sums of a plain file that begins with head.
+func (f *diskFile) readEnds(head []byte) error {
 	f.Len = f.Size
 	trims := !f.reader.keepsNULs && !hasWideCharacters(head)
-	head = bytes.Clone(head)
 	for size := int64(window); f.Len > 0; size = int64(len(f.reader.buffer)) { // NULs at the end are preallocated space
 		end := head[:min(f.Len, window)]
 		if f.Len > window {
@@ -262,7 +282,10 @@ func (f *diskFile) readArchive(growing bool) error {
 	} else {
 		_, err = f.reader.copy(&ends, text)
 	}
-	f.Len, f.Head, f.End = ends.all.N, ends.head, sum{}.add(ends.last)
+
+	f.Len = ends.all.N
+	f.Head = ends.head
+	f.End = sum{}.add(ends.last)
 	f.sums[[2]int64{0, f.Len}] = ends.all.CRC
 	return err
 }
@@ -274,7 +297,8 @@ type textEnds struct {
 }
 
 func (e *textEnds) Write(p []byte) (int, error) {
-	e.all, e.head = e.all.add(p), e.head.add(p[:min(int64(len(p)), window-e.head.N)])
+	e.all = e.all.add(p)
+	e.head = e.head.add(p[:min(int64(len(p)), window-e.head.N)])
 	e.last = append(e.last, p[max(0, len(p)-window):]...)
 	e.last = append(e.last[:0], e.last[max(0, len(e.last)-window):]...)
 	return len(p), nil

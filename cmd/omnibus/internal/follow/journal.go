@@ -120,17 +120,30 @@ func applyNote(ctx context.Context, r *row, notes Journal) error {
 	if err == nil && found {
 		err = json.Unmarshal(value, &n)
 	}
-	switch {
-	case err != nil:
+	if err != nil {
 		return fmt.Errorf("read the note %s: %w", noteName(r.Slot), err)
+	}
+
+	switch {
 	case n.ID == r.ID && n.Seq != r.Seq:
-		if r.Seq, r.Progress, r.Stopped = n.Seq, n.Progress, false; n.Seen.Len > r.Seen.Len {
-			r.Grew, r.Seen, r.Written = r.Grew || r.Seen.Len > 0, n.Seen, n.Seen.Modified
-		}
-	case n.ID < r.ID && r.Seq > 0:
-		r.Seq, r.Progress = 0, progress{}
+		r.takeNote(n)
+	case n.ID < r.ID && r.Seq > 0: // the journal has none of the row's records
+		r.Seq = 0
+		r.Progress = progress{}
 	}
 	return nil
+}
+
+func (r *row) takeNote(n note) {
+	r.Seq = n.Seq
+	r.Progress = n.Progress
+	r.Stopped = false
+
+	if n.Seen.Len > r.Seen.Len {
+		r.Grew = r.Grew || r.Seen.Len > 0
+		r.Seen = n.Seen
+		r.Written = n.Seen.Modified
+	}
 }
 
 // hasRecords reports whether a record was ever stored.
@@ -146,8 +159,9 @@ func (c *JournalConfig) checkSettings(s *journalState) error {
 	}
 	for _, name := range slices.Sorted(maps.Keys(fixed)) {
 		before, known := s.Settings[name]
-		wasUnset := before == "" || name == "--encoding" && s.Encoding == ""
-		if known && before != fixed[name] && !(wasUnset && c.mayAdd(name)) {
+		wasUnset := before == "" || (name == "--encoding" && s.Encoding == "")
+		isAdded := wasUnset && c.mayAdd(name)
+		if known && before != fixed[name] && !isAdded {
 			return fmt.Errorf("%s is %q, but was %q when %s was created: keep the old value, or choose another folder with --resume=DIR to send all files again; "+
 				"move files that need the new value to a folder of their own, with its own journal", name, fixed[name], before, c.State)
 		}
@@ -196,42 +210,68 @@ type journalRun struct {
 
 // Run stores the lines of the files in a journal. It returns the context's cause if that ends first.
 func Run(ctx context.Context, c JournalConfig, journal Journal) (Result, error) {
-	state, migrated, err := readJournalState(ctx, c.State, journal)
-	if err = cmp.Or(err, c.checkSettings(&state)); err != nil {
-		return Result{}, err
-	}
-	changed := !maps.Equal(state.Settings, c.settings())
-	if migrated {
-		state.Table.keepUnmarkedForms(ctx, &c.Config)
-	}
-	if state.Encoding = c.Input.Encoding; state.Settings == nil {
-		state.CRLFEndsLines = !c.Input.KeepPlainCRLF
-	}
-	if changed && !state.hasRecords() {
-		state.RawKeepsBytes = c.Input.Format == "raw"
-	}
-	c.Input.UnpacksRaw = !state.RawKeepsBytes
-	if changed && !state.hasRecords() { // the new syntax may find records
-		for i := range state.Table.Rows {
-			state.Table.Rows[i].Progress.rewind()
-		}
-	}
-	state.header, state.Settings, c.Input.KeepPlainCRLF = tableHeader, c.settings(), !state.CRLFEndsLines
-	f, err := newFollower(ctx, c.Config, state.Table, false)
+	j, err := openJournalRun(ctx, &c, journal)
 	if err != nil {
 		return Result{}, err
 	}
-	state.Table, f.copied = table{}, isCopiedState(filepath.Join(c.State, tableName), state.Created)
-	j := &journalRun{rounds: rounds{follower: f}, config: &c, journal: journal, state: state}
-	if f.save = func() error { return j.saveTable(ctx) }; changed || migrated || f.copied {
-		f.unsaved = urgent
-	}
+
 	err = j.run(ctx)
-	closed := f.close()
+	closed := j.close()
 	if ctx.Err() != nil && closed != nil {
 		err = closed
 	}
-	return f.Result(), cmp.Or(err, closed)
+	return j.Result(), cmp.Or(err, closed)
+}
+
+// openJournalRun continues the state of the last run.
+func openJournalRun(ctx context.Context, c *JournalConfig, journal Journal) (*journalRun, error) {
+	state, migrated, err := readJournalState(ctx, c.State, journal)
+	if err = cmp.Or(err, c.checkSettings(&state)); err != nil {
+		return nil, err
+	}
+	if migrated {
+		state.Table.keepUnmarkedForms(ctx, &c.Config)
+	}
+	changed := state.takeSettings(c)
+	state.applyFirstRunsOptions(c.Input)
+
+	f, err := newFollower(ctx, c.Config, state.Table, false)
+	if err != nil {
+		return nil, err
+	}
+	state.Table = table{}
+
+	j := &journalRun{rounds: rounds{follower: f}, config: c, journal: journal, state: state}
+	f.save = func() error { return j.saveTable(ctx) }
+	f.copied = isCopiedState(filepath.Join(c.State, tableName), state.Created)
+	if changed || migrated || f.copied {
+		f.unsaved = urgent
+	}
+	return j, nil
+}
+
+// takeSettings records the settings of this run, and reports whether the last run had others.
+func (s *journalState) takeSettings(c *JournalConfig) (changed bool) {
+	if isFirstRun := s.Settings == nil; isFirstRun {
+		s.CRLFEndsLines = !c.Input.KeepPlainCRLF
+	}
+
+	changed = !maps.Equal(s.Settings, c.settings())
+	if changed && !s.hasRecords() {
+		s.RawKeepsBytes = c.Input.Format == "raw"
+		s.Table.rewind() // the new syntax may find records
+	}
+
+	s.header = tableHeader
+	s.Settings = c.settings()
+	s.Encoding = c.Input.Encoding
+	return changed
+}
+
+// applyFirstRunsOptions makes the input give the records that it gave when the journal was created.
+func (s *journalState) applyFirstRunsOptions(o *input.Options) {
+	o.UnpacksRaw = !s.RawKeepsBytes
+	o.KeepPlainCRLF = !s.CRLFEndsLines
 }
 
 func (j *journalRun) run(ctx context.Context) error {
@@ -247,18 +287,33 @@ func (j *journalRun) run(ctx context.Context) error {
 		if err == io.EOF {
 			return nil
 		}
-		blocked := make(map[*log]bool)
-		for i := 0; err == nil && i < len(tasks); i++ {
-			j.mu.Lock()
-			l := tasks[i].stream.log
-			if j.mu.Unlock(); !blocked[l] {
-				blocked[l], err = j.finish(ctx, tasks[i], j.store(ctx, tasks[i]))
-			}
-		}
 		if err != nil {
 			return err
 		}
+		if err := j.storeAll(ctx, tasks); err != nil {
+			return err
+		}
 	}
+}
+
+// storeAll stores the records of a round. A task that fails holds up only the later ones of its log.
+func (j *journalRun) storeAll(ctx context.Context, tasks []task) error {
+	blocked := make(map[*log]bool)
+	for _, t := range tasks {
+		j.mu.Lock()
+		l := t.stream.log
+		j.mu.Unlock()
+		if blocked[l] {
+			continue
+		}
+
+		blocks, err := j.finish(ctx, t, j.store(ctx, t))
+		if err != nil {
+			return err
+		}
+		blocked[l] = blocks
+	}
+	return nil
 }
 
 // saveTable replaces the table once the journal has all that it describes. A run that keeps running waits for free space, as the
@@ -266,13 +321,7 @@ func (j *journalRun) run(ctx context.Context) error {
 func (j *journalRun) saveTable(ctx context.Context) error {
 	err := j.assignSlots()
 	for err == nil {
-		if err = j.syncJournal(ctx); err == nil {
-			err = writeStateFile(filepath.Join(j.State, tableName), func(file *os.File) ([]byte, error) {
-				s := j.state
-				s.Table, s.Created = j.table(), sysfile.CreationTimeOfOpen(file)
-				return json.Marshal(&s)
-			})
-		}
+		err = j.writeTable(ctx)
 		if err == nil {
 			j.markSaved()
 			return nil
@@ -283,6 +332,18 @@ func (j *journalRun) saveTable(ctx context.Context) error {
 		}
 	}
 	return fmt.Errorf("save the progress: %w", err)
+}
+
+func (j *journalRun) writeTable(ctx context.Context) error {
+	if err := j.syncJournal(ctx); err != nil {
+		return err
+	}
+	return writeStateFile(filepath.Join(j.State, tableName), func(file *os.File) ([]byte, error) {
+		s := j.state
+		s.Table = j.table()
+		s.Created = sysfile.CreationTimeOfOpen(file)
+		return json.Marshal(&s)
+	})
 }
 
 // syncJournal waits for the disk. After a signal it does so for a limited time.
@@ -298,7 +359,8 @@ func (j *journalRun) syncJournal(ctx context.Context) error {
 
 // assignSlots gives the new rows the lowest free slots, so that notes do not accumulate.
 func (j *journalRun) assignSlots() error {
-	used, fresh := make(map[int]bool), []*stream(nil)
+	used := make(map[int]bool)
+	var fresh []*stream
 	for _, l := range j.logs {
 		for _, s := range l.streams {
 			if s.Slot == 0 {
@@ -308,12 +370,14 @@ func (j *journalRun) assignSlots() error {
 			}
 		}
 	}
+
 	slot := 1
 	for _, s := range fresh {
 		for used[slot] {
 			slot++
 		}
-		s.Slot, used[slot] = slot, true
+		s.Slot = slot
+		used[slot] = true
 	}
 	return checkStreamCount(len(used))
 }
@@ -359,20 +423,24 @@ func (j *journalRun) store(ctx context.Context, t task) error {
 		return err
 	}
 	j.mu.Lock()
-	options, path := *j.Input, []byte(t.stream.Log)
+	options := *j.Input
+	path := []byte(t.stream.Log)
 	j.mu.Unlock()
+
 	if j.config.PathKey {
 		options.Key = path
 	}
 	if j.config.PathHeader != "" {
 		options.Headers = append(slices.Clip(options.Headers), omnibus.Header{Key: j.config.PathHeader, Value: path})
 	}
+
 	r, err := j.read(t, &options, 0, 0, &j.warnings)
 	if err != nil {
 		return err
 	}
 	defer r.close()
 	defer j.batch.reset()
+
 	var failed error // of onBlock; nothing may be committed after it
 	r.onBlock = func() error {
 		failed = cmp.Or(j.commit(ctx, r, r.markReturned), context.Cause(ctx))
@@ -443,9 +511,11 @@ func (j *journalRun) commit(ctx context.Context, r *reading, end func() mark) er
 	for records := j.batch.records; ; {
 		err := j.enqueue(ctx, r, records, end())
 		rejected, ok := errors.AsType[*omnibus.RecordError](err)
-		if !ok || !errors.Is(err, omnibus.ErrInvalidRecord) && !errors.Is(err, omnibus.ErrRecordTooLarge) {
+		isBadInput := errors.Is(err, omnibus.ErrInvalidRecord) || errors.Is(err, omnibus.ErrRecordTooLarge)
+		if !ok || !isBadInput {
 			return err
 		}
+
 		i := slices.IndexFunc(records, func(record omnibus.Record) bool { return record.Tag == rejected.Tag })
 		if err := j.enqueue(ctx, r, records[:i], r.markBefore(rejected.Tag)); err != nil {
 			return err
@@ -467,8 +537,11 @@ func (j *journalRun) commit(ctx context.Context, r *reading, end func() mark) er
 func (j *journalRun) enqueue(ctx context.Context, r *reading, records []omnibus.Record, m mark) error {
 	j.mu.Lock()
 	s := r.stream
-	n, name, path := note{s.ID, s.Seq + 1, r.file.version, m.progress}, noteName(s.Slot), s.Log
+	n := note{ID: s.ID, Seq: s.Seq + 1, Seen: r.file.version, Progress: m.progress}
+	name := noteName(s.Slot)
+	path := s.Log
 	j.mu.Unlock()
+
 	if len(records) > 0 {
 		value, _ := json.Marshal(&n) // it has only numbers and bytes
 		if len(value) > noteBytesMax {
@@ -478,9 +551,11 @@ func (j *journalRun) enqueue(ctx context.Context, r *reading, records []omnibus.
 			return fatalError{err}
 		}
 	}
+
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if r.commit(m); len(records) > 0 {
+	r.commit(m)
+	if len(records) > 0 {
 		s.Seq = n.Seq
 	}
 	return nil

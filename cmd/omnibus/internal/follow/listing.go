@@ -116,7 +116,8 @@ func list(s *selector, known map[string]*log, earlier *listing, now time.Time) *
 		turns: make(map[string]turn),
 	}
 	if earlier != nil && now.Sub(earlier.at) <= relistInterval {
-		l.earlier, l.at = earlier.folders, earlier.at
+		l.earlier = earlier.folders
+		l.at = earlier.at
 	}
 	for _, p := range s.patterns {
 		l.match(p.root, p.segments, now)
@@ -156,7 +157,8 @@ func (l *listing) read(path string, now time.Time) *folder {
 	f := &folder{changed: now}
 	f.status, f.err = statPath(path)
 	if before := l.earlier[path]; before != nil && before.status == f.status {
-		if f.changed = before.changed; before.settled {
+		f.changed = before.changed
+		if before.settled {
 			l.folders[path] = before
 			return before
 		}
@@ -209,7 +211,8 @@ func (l *listing) match(dir string, segments []string, now time.Time) {
 func (l *listing) selectFile(path string, mode fs.FileMode) {
 	if mode&fs.ModeSymlink != 0 {
 		s, _ := statPath(path)
-		if l.links[path] = s.inode; !s.regular {
+		l.links[path] = s.inode
+		if !s.regular {
 			return
 		}
 	} else if !mode.IsRegular() {
@@ -228,7 +231,8 @@ func (l *listing) findHomes(now time.Time) (targets map[string]string) {
 		}
 	}
 	for name, known := range l.known {
-		if len(known.streams) == 0 || !l.matched[name] && !l.selector.onlyNamed && !l.selector.includes(name) {
+		isSelected := l.matched[name] || l.selector.onlyNamed || l.selector.includes(name)
+		if len(known.streams) == 0 || !isSelected {
 			continue
 		}
 		l.home[name] = name
@@ -248,9 +252,11 @@ func (l *listing) findHomes(now time.Time) (targets map[string]string) {
 		}
 	}
 
-	olddir, dirs := l.selector.olddir, make(map[string]bool)
+	olddir := l.selector.olddir
+	dirs := make(map[string]bool)
 	for _, path := range slices.Sorted(maps.Keys(l.home)) {
-		if dirs[filepath.Dir(path)] = true; olddir != "" && filepath.Dir(path) != olddir {
+		dirs[filepath.Dir(path)] = true
+		if olddir != "" && filepath.Dir(path) != olddir {
 			l.home[filepath.Join(olddir, filepath.Base(path))] = l.home[path]
 		}
 	}
@@ -271,7 +277,10 @@ func (l *listing) findHomes(now time.Time) (targets map[string]string) {
 // add adds a file to its log, if it has one.
 func (l *listing) add(dir, name string) {
 	log, e := l.owner(dir, name)
-	if log == "" || !e.matched && l.selector.excludes(e.path) {
+	if log == "" {
+		return
+	}
+	if !e.matched && l.selector.excludes(e.path) {
 		return
 	}
 	if t, isTarget := l.turns[filepath.Join(dir, uncompressedName(name))]; isTarget && t.link == log {
@@ -295,7 +304,9 @@ func (l *listing) addEntry(log string, e entry) {
 	} else if err != nil {
 		l.failed[e.path] = err
 	}
-	if vanished || e.status.regular && e.status.inode != l.selector.output {
+
+	isInput := e.status.regular && e.status.inode != l.selector.output
+	if vanished || isInput {
 		l.logs[log] = append(l.logs[log], e)
 	}
 }
@@ -311,13 +322,16 @@ func (l *listing) owner(dir, name string) (string, entry) {
 				continue
 			}
 			log, original := l.owner(from, b.name)
-			e.stamp, e.form = original.stamp+b.stamp, cmp.Or(formOf(dir, from, b.stamp), original.form)
+			e.stamp = original.stamp + b.stamp
+			e.form = cmp.Or(formOf(dir, from, b.stamp), original.form)
 			if filepath.Base(l.home[e.path]) != name || !isInstance(b.stamp) || archiveEnding(name) != "" || l.known[log].hasForm(e.form) {
 				return log, e
 			}
 		}
 	}
-	e.stamp, e.form = "", ""
+
+	e.stamp = ""
+	e.form = ""
 	if log := l.home[e.path]; log != "" {
 		if filepath.Dir(log) != dir && dir != l.selector.olddir {
 			e.stamp = stampOf(name, filepath.Base(log))
@@ -326,7 +340,8 @@ func (l *listing) owner(dir, name string) (string, entry) {
 	}
 	for _, b := range append([]base{{name: name}}, all...) { // the log may have come and gone between two scans
 		if log := l.selector.logNamed(dir, b.name); log != "" {
-			e.stamp, e.form = b.stamp, formOf(dir, dir, b.stamp)
+			e.stamp = b.stamp
+			e.form = formOf(dir, dir, b.stamp)
 			return log, e
 		}
 	}
@@ -365,7 +380,8 @@ func (l *listing) dropFurtherNames() {
 		slices.SortFunc(entries, func(a, b entry) int {
 			return cmp.Or(trueLast(b.role == live, a.role == live), cmp.Compare(a.path, b.path))
 		})
-		if l.logs[log] = entries; len(entries) == 0 {
+		l.logs[log] = entries
+		if len(entries) == 0 {
 			delete(l.logs, log)
 		}
 	}

@@ -25,15 +25,20 @@ func Locate(ctx context.Context, c Config) (string, error) {
 		return usual, nil
 	}
 	known := make(map[string][]string) // the files that each bookmark knows
-	best, bestAt := "", time.Time{}
+	var best string
+	var bestAt time.Time
 	for _, path := range paths {
 		s, err := readBookmark(ctx, path, &c)
 		if err != nil || s.Topic != c.Topic || !s.mayHaveSent() {
 			continue // OpenBookmark reports the error of the usual one
 		}
 		known[path] = knownFiles(ctx, s.Table, c.Files, c.Input.NoDecompress || s.Options[RawKeepsBytes] != "")
-		if more := len(known[path]) - len(known[best]); more > 0 || more == 0 && best != "" && s.SavedAt.After(bestAt) {
-			best, bestAt = path, s.SavedAt
+
+		more := len(known[path]) - len(known[best])
+		isLater := best != "" && s.SavedAt.After(bestAt)
+		if more > 0 || (more == 0 && isLater) {
+			best = path
+			bestAt = s.SavedAt
 		}
 	}
 	for _, path := range paths {
@@ -60,7 +65,8 @@ func nearbyBookmarks(files []string) (paths []string) {
 		target, _ := filepath.EvalSymlinks(name)
 		for _, dir := range []string{filepath.Dir(name), filepath.Dir(target)} {
 			s, _ := statPath(dir)
-			if seen[s.inode] || target == "" && dir != filepath.Dir(name) {
+			lacksTarget := target == "" && dir != filepath.Dir(name)
+			if seen[s.inode] || lacksTarget {
 				continue
 			}
 			seen[s.inode] = true
@@ -77,13 +83,26 @@ func nearbyBookmarks(files []string) (paths []string) {
 
 // knownFiles returns the files that have the name of a row, or its text and a sign of being its file.
 func knownFiles(ctx context.Context, t table, names []string, keepsLive bool) (known []string) {
-	byName, byInode, byHead, byFamily := make(map[string]bool), make(map[uint64]*row), make(map[sum]*row), make(map[string]*row)
+	byName := make(map[string]bool)
+	byInode := make(map[uint64]*row)
+	byHead := make(map[sum]*row)
+	byFamily := make(map[string]*row)
 	for i := range t.Rows {
 		if r := &t.Rows[i]; r.Gone == 0 && r.Seen.Len > 0 {
 			path, _ := filepath.Abs(uncompressedName(r.Path))
-			byName[path], byInode[r.Seen.ID.Inode], byHead[r.Seen.Head], byFamily[family(r.Path)] = true, r, r, r
+			byName[path] = true
+			byInode[r.Seen.ID.Inode] = r
+			byHead[r.Seen.Head] = r
+			byFamily[family(r.Path)] = r
 		}
 	}
+
+	isRenamed := func(f *diskFile, r *row) bool { return r != nil && f.isInode(r) && f.begins(r.Seen.Head) }
+	isRotated := func(f *diskFile, r *row) bool { return r != nil && !exists(r.Path) && f.begins(r.Seen.Head) }
+	isCopied := func(f *diskFile, r *row) bool {
+		return r != nil && !exists(r.Path) && (f.hasTimeOf(r) || f.Head.N == window)
+	}
+
 	reader := &diskReader{ctx: ctx, keepsNULs: true, keepsLive: keepsLive, buffer: make([]byte, blockBytes)}
 	for _, name := range names {
 		if path, _ := filepath.Abs(uncompressedName(name)); byName[path] {
@@ -93,10 +112,7 @@ func knownFiles(ctx context.Context, t table, names []string, keepsLive bool) (k
 		s, _ := statPath(name)
 		f := reader.newFile(entry{path: name, role: live, status: s}, nil)
 		if s.regular && f.probe(nil, true) == nil {
-			same, rotatedFrom, copied := byInode[s.number], byFamily[family(name)], byHead[f.Head]
-			if same != nil && f.isInode(same) && f.begins(same.Seen.Head) ||
-				rotatedFrom != nil && !exists(rotatedFrom.Path) && f.begins(rotatedFrom.Seen.Head) ||
-				copied != nil && !exists(copied.Path) && (f.hasTimeOf(copied) || f.Head.N == window) {
+			if isRenamed(f, byInode[s.number]) || isRotated(f, byFamily[family(name)]) || isCopied(f, byHead[f.Head]) {
 				known = append(known, name)
 			}
 		}
@@ -112,7 +128,8 @@ func CheckNoOtherJournal(ctx context.Context, c Config) error {
 	if err != nil {
 		return err
 	}
-	files, dirs := make(map[uint64]string), make(map[string]bool)
+	files := make(map[uint64]string)
+	dirs := make(map[string]bool)
 	for _, entries := range list(selector, nil, nil, time.Now()).logs {
 		for _, e := range entries {
 			files[e.status.number] = e.path

@@ -63,7 +63,8 @@ type Loss struct {
 // lossOf returns the loss of a row's unfinished text, of which the first kept bytes still exist.
 func lossOf(r *row, kept int64) Loss {
 	l := Loss{File: r.Path, From: max(kept, r.Progress.finishedBytes()), Why: "deleted or cut before it was sent"}
-	if l.Bytes = r.Seen.Len - l.From; kept <= r.Progress.finishedBytes() && r.Progress.Skip == 0 {
+	l.Bytes = r.Seen.Len - l.From
+	if kept <= r.Progress.finishedBytes() && r.Progress.Skip == 0 {
 		l.FromLine = r.Progress.Lines + 1
 	}
 	return l

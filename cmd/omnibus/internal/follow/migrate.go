@@ -42,11 +42,12 @@ type migration struct{ table }
 func (m *migration) add(log string, f oldFile, modified time.Time, r role) *row {
 	read := sum{f.Bytes, f.Sum}
 	seen := version{ID: fileID{f.Inode, nanos(f.Born)}, Size: f.Bytes, Modified: nanos(modified), Len: f.Bytes, End: read}
-	if seen.Head = read; f.Bytes > window {
-		if seen.Head = (sum{window, f.Head}); f.Head == 0 {
-			seen.Head = sum{}
-		}
+	if f.Bytes <= window {
+		seen.Head = read
+	} else if f.Head != 0 {
+		seen.Head = sum{window, f.Head}
 	}
+
 	log = filepath.Clean(unescapePath(log))
 	m.LastID++
 	m.Rows = append(m.Rows, row{
@@ -54,7 +55,8 @@ func (m *migration) add(log string, f oldFile, modified time.Time, r role) *row 
 		Progress: progress{Sent: read, Skip: f.Bytes},
 	})
 	added := &m.Rows[len(m.Rows)-1]
-	if added.Origin = unescapePath(f.Led); f.Led != "" && !filepath.IsAbs(added.Origin) {
+	added.Origin = unescapePath(f.Led)
+	if f.Led != "" && !filepath.IsAbs(added.Origin) {
 		added.Origin = filepath.Join(filepath.Dir(log), added.Origin)
 	}
 	return added
@@ -63,7 +65,8 @@ func (m *migration) add(log string, f oldFile, modified time.Time, r role) *row 
 // addCopy adds a finished text that only a file with exactly that text has.
 func (m *migration) addCopy(log string, f oldFile) {
 	r := m.add(log, oldFile{Bytes: f.Bytes, Sum: f.Sum, Head: f.Head}, time.Time{}, rotated)
-	r.Copies, r.Gone = []version{r.Seen}, time.Now().UnixNano()
+	r.Copies = []version{r.Seen}
+	r.Gone = time.Now().UnixNano()
 }
 
 // isSameStream reports whether two entries describe the same file.
@@ -127,7 +130,8 @@ func (s *oldSlot) applyNote(ctx context.Context, notes Journal, slot int) error 
 	switch {
 	case n.Seq == s.Seq:
 	case n.Seq > s.Seq && n.Path == s.Path:
-		s.oldProgress, s.Stopped = n, false
+		s.oldProgress = n
+		s.Stopped = false
 	default:
 		*s = oldSlot{oldProgress: n}
 	}
@@ -146,14 +150,21 @@ func (m *migration) addSlot(s oldSlot) {
 	}
 	r := m.add(s.Path, s.File, s.Modified, live)
 	p := &r.Progress
-	switch p.Preamble, r.Stopped = s.Preamble, s.Stopped; {
+	p.Preamble = s.Preamble
+	r.Stopped = s.Stopped
+
+	switch {
 	case s.From > 0:
 		*p = progress{Skip: s.From}
 	case s.Pending || s.Unended.Line == 0 || s.File.Bytes == 0: // a finished record without an end gets its checksum when the lines are counted
-		p.Skip, p.Lines, p.Pending, p.Unended = 0, s.Lines, s.Pending, s.Unended
+		p.Skip = 0
+		p.Lines = s.Lines
+		p.Pending = s.Pending
+		p.Unended = s.Unended
 	}
 	if s.Closed && !s.Gone.IsZero() {
-		r.Gone, r.Newest = nanos(s.Gone), false
+		r.Gone = nanos(s.Gone)
+		r.Newest = false
 	}
 }
 
@@ -232,7 +243,8 @@ func (m *migration) addFollowed(old *oldBookmark, s *bookmarkState) {
 	}
 	// The files before the first input are finished, or were never to be sent.
 	m.Since = cmp.Or(nanos(old.Inputs[0].Since), old.Inventory.Since, m.Since)
-	known, log := slices.Clone(old.Inputs), old.Inputs[len(old.Inputs)-1].Name
+	known := slices.Clone(old.Inputs)
+	log := old.Inputs[len(old.Inputs)-1].Name
 	for _, f := range slices.Backward(old.Rotated) {
 		if !f.Skipped && !f.Waiting && f.Length == 0 && f.Bytes > 0 && !slices.ContainsFunc(known, func(in oldInput) bool { return f.isSameStream(in.oldFile) }) {
 			known = slices.Insert(known, 0, oldInput{oldFile: f, Complete: true})
@@ -246,9 +258,11 @@ func (m *migration) addFollowed(old *oldBookmark, s *bookmarkState) {
 	for i, in := range known {
 		r := m.add(log, in.oldFile, in.Modified, rotated)
 		if i == len(known)-1 {
-			r.Role, r.Newest = live, in.Bytes > 0
+			r.Role = live
+			r.Newest = in.Bytes > 0
 		}
-		if s.Next = max(s.Next, in.Next); in.Complete || in.Next > 0 {
+		s.Next = max(s.Next, in.Next)
+		if in.Complete || in.Next > 0 {
 			continue
 		}
 		r.Progress = progress{Lines: in.Skip}
@@ -265,31 +279,37 @@ func (m *migration) addList(old *oldBookmark, s *bookmarkState) {
 	byName := make(map[string]int)
 	for i := 0; i < len(old.Inputs) && s.Version < 3; i++ { // these versions do not say which inputs are complete
 		in := &old.Inputs[i]
-		if in.Complete = s.Finished && !exists(unescapePath(in.Name)); i+1 < len(old.Inputs) && old.Inputs[i+1].First > 0 {
+		in.Complete = s.Finished && !exists(unescapePath(in.Name))
+		if i+1 < len(old.Inputs) && old.Inputs[i+1].First > 0 {
 			in.Lines = old.Inputs[i+1].First - in.First
 		}
 	}
 	for _, in := range slices.Concat(old.Earlier, old.Inputs) {
-		in.Complete = in.Complete || in.First > 0 && in.Lines > 0 && s.isFinished(in.First+in.Lines)
+		isPassed := in.First > 0 && in.Lines > 0 && s.isFinished(in.First+in.Lines)
+		in.Complete = in.Complete || isPassed
 		if in.Complete && in.First > 0 {
 			s.Next = max(s.Next, in.First+in.Lines)
 		}
 		if in.Bytes == 0 {
 			continue
 		}
-		in.Inode, in.Born = cmp.Or(in.Listed.Inode, in.Inode), cmp.Or(in.Listed.Born, in.Born)
+
+		in.Inode = cmp.Or(in.Listed.Inode, in.Inode)
+		in.Born = cmp.Or(in.Listed.Born, in.Born)
 		r := m.add(in.Name, in.oldFile, in.Modified, live)
 		if !in.Complete {
 			r.Progress = progress{Lines: in.Skip}
 		}
 		if at, again := byName[in.Name]; again && !in.Gone && m.Rows[at].Gone == 0 { // a file that has grown is an input once more
-			m.Rows, m.Rows[at].Seen = m.Rows[:len(m.Rows)-1], r.Seen
+			m.Rows[at].Seen = r.Seen
+			m.Rows = m.Rows[:len(m.Rows)-1]
 			if in.Complete {
 				m.Rows[at].Progress = r.Progress
 			}
 			r = &m.Rows[at]
 		} else if in.Gone {
-			r.Gone, r.Newest = time.Now().UnixNano(), false
+			r.Gone = time.Now().UnixNano()
+			r.Newest = false
 		} else {
 			byName[in.Name] = len(m.Rows) - 1
 		}
@@ -312,10 +332,12 @@ func (s *bookmarkState) isFinished(position uint64) bool {
 // unpackRows converts the rows of a list that have the sums of compressed bytes.
 func (m *migration) unpackRows(ctx context.Context, s *bookmarkState, c *Config) {
 	reader := &diskReader{ctx: ctx, keepsNULs: true, buffer: make([]byte, blockBytes)}
-	names, byHead := slices.Clone(c.Files), make(map[sum][]*row)
+	names := slices.Clone(c.Files)
+	byHead := make(map[sum][]*row)
 	for i := range m.Rows {
 		r := &m.Rows[i]
-		names, byHead[r.Seen.Head] = append(names, r.Path), append(byHead[r.Seen.Head], r)
+		names = append(names, r.Path)
+		byHead[r.Seen.Head] = append(byHead[r.Seen.Head], r)
 	}
 	for _, name := range names {
 		status, _ := statPath(name)
@@ -379,7 +401,8 @@ func unmarkedForm(head []byte) decoding.UnicodeForm {
 }
 
 func (r *row) unpack(v version, extents []*extent) {
-	if r.Seen = v; r.Progress.Skip > 0 {
+	r.Seen = v
+	if r.Progress.Skip > 0 {
 		r.Progress = progress{Skip: v.Len}
 	}
 	for _, e := range extents {

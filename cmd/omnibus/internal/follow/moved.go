@@ -3,76 +3,152 @@ package follow
 // Rows that change their log, because their files were renamed or moved to other names that are selected.
 
 import (
+	"cmp"
 	"path/filepath"
 	"slices"
 )
 
+// regrouping is the search for the files of orphans: streams whose inodes are not among their logs' files.
+type regrouping struct {
+	*follower
+	byInode  map[uint64][]*stream
+	byFamily map[string][]*stream
+	byHead   map[sum][]*stream
+
+	newLogs map[string]bool // they had no stream before the search
+	taken   map[*stream]bool
+	relist  bool
+}
+
 // regroup moves each stream whose file has become another log's. It reports whether the listing must be made again.
 func (f *follower) regroup() (relist bool, err error) {
+	f.mergeRotatedLogs()
 	orphans := f.orphans()
 	if len(orphans) == 0 {
 		return false, nil
 	}
-	byInode, byFamily, byHead := make(map[uint64][]*stream), make(map[string][]*stream), make(map[sum][]*stream)
-	for _, s := range orphans {
-		byInode[s.Seen.ID.Inode] = append(byInode[s.Seen.ID.Inode], s)
-		if s.Progress.finishedBytes() > 0 || s.Seen.Len > 0 && s.Gone == 0 {
-			byFamily[family(s.Path)], byHead[s.Seen.Head] = append(byFamily[family(s.Path)], s), append(byHead[s.Seen.Head], s)
-		}
+
+	g := f.newRegrouping(orphans)
+	if err := g.findRenamed(); err != nil {
+		return g.relist, err
 	}
-	taken, isNew := make(map[*stream]bool), make(map[string]bool)
-	for name := range f.listing.logs {
-		isNew[name] = len(f.logNamed(name).streams) == 0
-	}
-	// follow moves the first of the candidates that an entry has.
-	follow := func(l *log, e entry, candidates func(*file) []*stream, has func(*file, *stream) bool) error {
-		disk, err := f.openFile(l, e)
-		defer disk.close()
-		if err != nil {
-			return err
-		}
-		for _, s := range candidates(&disk.file) {
-			if !taken[s] && s.log != l && has(&disk.file, s) {
-				taken[s], relist = true, f.move(s, l, e) || relist
-				break
-			}
-		}
-		if disk.err == errChanged { // the look at its log reports any other error
-			return errChanged
-		}
-		return nil
-	}
-	for name, entries := range f.listing.logs {
-		for _, e := range entries {
-			if same := byInode[e.status.number]; len(same) > 0 && err == nil && !f.logs[name].holds(e.status.number) {
-				err = follow(f.logNamed(name), e, func(*file) []*stream { return same }, func(file *file, s *stream) bool {
-					return file.isInode(&s.row) && (file.broken != nil || file.has(s.Seen))
-				})
-			}
-		}
-	}
-	for name, entries := range f.listing.logs {
-		l := f.logNamed(name)
-		for _, e := range entries {
-			if err == nil && (isNew[name] || f.selector.onlyNamed) && !l.holds(e.status.number) && (f.trustsText() || byFamily[family(e.path)] != nil) {
-				err = follow(l, e, func(file *file) []*stream { return slices.Concat(byFamily[family(e.path)], byHead[file.Head]) }, f.isCopiedFrom)
-			}
-		}
-	}
-	return relist, err
+	err = g.findCopied()
+	return g.relist, err
 }
 
-// orphans returns the streams whose inodes are not among their logs' files. It first merges each log that has turned out to be a rotated
-// file of another.
-func (f *follower) orphans() (orphans []*stream) {
-	for name, l := range f.logs {
-		if root, e := f.listing.owner(filepath.Dir(name), filepath.Base(name)); root != "" && root != name && f.listing.home[name] != "" {
-			for _, s := range slices.Clone(l.streams) {
-				s.Role, s.Stamp, s.Newest = rotated, e.stamp, false
-				f.moveTo(s, f.logNamed(root))
+func (f *follower) newRegrouping(orphans []*stream) *regrouping {
+	g := &regrouping{
+		follower: f,
+		byInode:  make(map[uint64][]*stream),
+		byFamily: make(map[string][]*stream),
+		byHead:   make(map[sum][]*stream),
+		newLogs:  make(map[string]bool),
+		taken:    make(map[*stream]bool),
+	}
+	for name := range f.listing.logs {
+		g.newLogs[name] = len(f.logNamed(name).streams) == 0
+	}
+
+	for _, s := range orphans {
+		g.byInode[s.Seen.ID.Inode] = append(g.byInode[s.Seen.ID.Inode], s)
+
+		wasBegun := s.Progress.finishedBytes() > 0
+		hasText := s.Seen.Len > 0 && s.Gone == 0
+		if wasBegun || hasText {
+			g.byFamily[family(s.Path)] = append(g.byFamily[family(s.Path)], s)
+			g.byHead[s.Seen.Head] = append(g.byHead[s.Seen.Head], s)
+		}
+	}
+	return g
+}
+
+// findRenamed moves the orphans whose inodes have another log's name now.
+func (g *regrouping) findRenamed() error {
+	for name, entries := range g.listing.logs {
+		l := g.logNamed(name)
+		for _, e := range entries {
+			sameInode := g.byInode[e.status.number]
+			if len(sameInode) == 0 || l.holds(e.status.number) {
+				continue
+			}
+
+			candidates := func(*file) []*stream { return sameInode }
+			if err := g.adopt(l, e, candidates, isRenamedFrom); err != nil {
+				return err
 			}
 		}
 	}
+	return nil
+}
+
+// findCopied moves the orphans whose text is in another log's file.
+func (g *regrouping) findCopied() error {
+	for name, entries := range g.listing.logs {
+		if !g.newLogs[name] && !g.selector.onlyNamed {
+			continue
+		}
+
+		l := g.logNamed(name)
+		for _, e := range entries {
+			sameFamily := g.byFamily[family(e.path)]
+			mayBeCopy := g.trustsText() || len(sameFamily) > 0
+			if !mayBeCopy || l.holds(e.status.number) {
+				continue
+			}
+
+			candidates := func(file *file) []*stream { return slices.Concat(sameFamily, g.byHead[file.Head]) }
+			if err := g.adopt(l, e, candidates, g.isCopiedFrom); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// adopt moves the first of the candidates that an entry continues to the entry's log.
+func (g *regrouping) adopt(l *log, e entry, candidates func(*file) []*stream, continues func(*file, *stream) bool) error {
+	disk, err := g.openFile(l, e)
+	defer disk.close()
+	if err != nil {
+		return err
+	}
+
+	for _, s := range candidates(&disk.file) {
+		if g.taken[s] || s.log == l || !continues(&disk.file, s) {
+			continue
+		}
+		g.taken[s] = true
+		if provedForm := g.move(s, l, e); provedForm {
+			g.relist = true
+		}
+		break
+	}
+
+	if disk.err == errChanged { // the look at its log reports any other error
+		return errChanged
+	}
+	return nil
+}
+
+// mergeRotatedLogs merges each log that has turned out to be a rotated file of another.
+func (f *follower) mergeRotatedLogs() {
+	for name, l := range f.logs {
+		owner, e := f.listing.owner(filepath.Dir(name), filepath.Base(name))
+		if owner == "" || owner == name || f.listing.home[name] == "" {
+			continue
+		}
+
+		for _, s := range slices.Clone(l.streams) {
+			s.Role = rotated
+			s.Stamp = e.stamp
+			s.Newest = false
+			f.moveTo(s, f.logNamed(owner))
+		}
+	}
+}
+
+// orphans returns the streams whose inodes are not among their logs' files, the longest first.
+func (f *follower) orphans() (orphans []*stream) {
 	for name, l := range f.logs {
 		listed := make(map[uint64]bool)
 		for _, e := range f.listing.logs[name] {
@@ -84,8 +160,14 @@ func (f *follower) orphans() (orphans []*stream) {
 			}
 		}
 	}
-	slices.SortFunc(orphans, func(a, b *stream) int { return int(b.Seen.Len - a.Seen.Len) })
+
+	slices.SortFunc(orphans, func(a, b *stream) int { return cmp.Compare(b.Seen.Len, a.Seen.Len) })
 	return orphans
+}
+
+// isRenamedFrom reports whether a file is the one that held a stream, as far as it can be read.
+func isRenamedFrom(file *file, s *stream) bool {
+	return file.isInode(&s.row) && (file.broken != nil || file.has(s.Seen))
 }
 
 // isCopiedFrom reports whether a file of another log continues a stream, as after a restore to another folder.
@@ -93,28 +175,45 @@ func (f *follower) isCopiedFrom(file *file, s *stream) bool {
 	if file.broken != nil || !file.has(s.Seen) {
 		return false
 	}
-	sameTime, sameName := file.hasTimeOf(&s.row), family(file.path) == family(s.Path)
-	if now, _ := statPath(s.Path); !sameName && now.number == s.Seen.ID.Inode {
+	return f.mayBeCopiedFrom(file, s) && file.begins(s.Progress.Sent)
+}
+
+// mayBeCopiedFrom reports whether more than the ends of its text links a file to a stream.
+func (f *follower) mayBeCopiedFrom(file *file, s *stream) bool {
+	sameFamily := family(file.path) == family(s.Path)
+	original, _ := statPath(s.Path)
+	if !sameFamily && original.number == s.Seen.ID.Inode {
 		return false
 	}
-	if sameName && file.role == rotated && !f.selector.includes(s.Log) { // the log's path is spelled in another way now
-		return file.begins(s.Progress.Sent)
+
+	isRespelled := sameFamily && file.role == rotated && !f.selector.includes(s.Log) // the arguments give the log's path in another way now
+	sameTime := file.hasTimeOf(&s.row)
+	if isRespelled || (sameFamily && sameTime) {
+		return true
 	}
-	sameName = sameName && (sameTime || uncompressedName(filepath.Base(file.path)) == uncompressedName(filepath.Base(s.Path)))
-	return (sameName && sameTime || f.trustsText() && (sameName || sameTime || s.Seen.Len >= window)) && file.begins(s.Progress.Sent)
+
+	sameName := sameFamily && uncompressedName(filepath.Base(file.path)) == uncompressedName(filepath.Base(s.Path))
+	return f.trustsText() && (sameName || sameTime || s.Seen.Len >= window)
 }
 
 // move gives a stream to the log of an entry that has it. If the entry is like app-1.log and the stream is app.log's, that proves such
 // files to be rotated ones instead, and move returns true.
 func (f *follower) move(s *stream, to *log, e entry) (proved bool) {
 	dir := filepath.Dir(e.path)
-	if stamp := stampOf(filepath.Base(e.path), filepath.Base(s.Log)); isInstance(stamp) && dir == filepath.Dir(s.Log) && f.selector.includes(s.Log) {
+	stamp := stampOf(filepath.Base(e.path), filepath.Base(s.Log))
+	mayBeRotated := isInstance(stamp) && dir == filepath.Dir(s.Log) && f.selector.includes(s.Log)
+	if mayBeRotated {
 		if form := formOf(dir, dir, stamp); s.Form != form {
 			s.Form = form
 			return true
 		}
 	}
-	if s.Role, s.Origin, s.Newest, s.Stamp = e.role, "", false, ""; s.Seen.ID.Inode != e.status.number {
+
+	s.Role = e.role
+	s.Origin = ""
+	s.Newest = false
+	s.Stamp = ""
+	if s.Seen.ID.Inode != e.status.number {
 		s.Seen.ID = fileID{} // the original may still exist, and must not keep the row
 	}
 	f.moveTo(s, to)
@@ -124,7 +223,10 @@ func (f *follower) move(s *stream, to *log, e entry) (proved bool) {
 func (f *follower) moveTo(s *stream, to *log) {
 	from := s.log
 	from.streams = slices.DeleteFunc(from.streams, func(other *stream) bool { return other == s })
-	s.log, s.Log, to.streams = to, to.name, append(to.streams, s)
+	to.streams = append(to.streams, s)
+	s.log = to
+	s.Log = to.name
+
 	f.markStale(from)
 	f.markStale(to)
 	f.unsaved = urgent

@@ -2,16 +2,13 @@ package follow
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"io"
-	"reflect"
+	"math"
 	"slices"
-	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
-	tables "github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/table"
 )
 
 const (
@@ -19,8 +16,6 @@ const (
 	blockBytes = 256 << 10
 	// keptBytesMax limits the text that is kept to find where a line ends.
 	keptBytesMax = 16 * blockBytes
-	// columnsMax is the number of tables whose column names are remembered.
-	columnsMax = 16
 )
 
 // reading turns a part of a stream into records. It is the io.Reader of its input.Reader, and so learns when all text so far has become
@@ -48,79 +43,52 @@ type reading struct {
 func (f *follower) read(t task, options *input.Options, offset, finished uint64, warnings *input.WarningSet) (*reading, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+
 	s := t.stream
 	if s.file == nil || s.file.Len < t.to || s.Progress.Start.Text.N > t.to {
 		return nil, errChanged
 	}
-	r := &reading{task: t, follower: f, file: *s.file, offset: offset, from: s.Progress, at: s.Progress.Start, kept: f.block[:0], onBlock: func() error { return nil }}
-	r.file.handle, r.file.sums = s.file.handle.share(), nil
+
+	r := &reading{
+		task: t, follower: f, file: s.file.withOwnHandle(), offset: offset,
+		from: s.Progress, at: s.Progress.Start, kept: f.block[:0], onBlock: func() error { return nil },
+	}
+	r.file.sums = nil
 	if r.at.Line == 0 {
 		r.from.Preamble = f.inheritedPreamble(s)
 	}
-	err := r.file.open()
-	if err == nil {
-		r.text, err = r.file.from(r.at.Text.N)
-	}
-	if err == nil {
-		r.records, err = options.Open(input.Sources{RecordBytesMax: f.RecordBytesMax, Stream: &input.Stream{
-			Name: f.selector.displayName(s), Reader: r, LinesBefore: r.at.Line, Preamble: r.from.Preamble, Finished: max(r.from.Lines, finished),
-			Unended: r.from.Unended, Offset: offset, Growing: t.ending != final, Joining: t.ending == growing, Warnings: warnings,
-			SwapColumnNames: f.swapColumnNames,
-		}})
-	}
-	if err != nil {
+
+	if err := r.open(options, finished, warnings); err != nil {
 		r.file.close()
 		return nil, err
 	}
 	return r, nil
 }
 
-// inheritedPreamble returns what the files before a stream have shown, because a program whose log is truncated does not write its
-// column names again.
-func (f *follower) inheritedPreamble(s *stream) input.Preamble {
-	for _, older := range slices.Backward(s.log.streams[:max(0, slices.Index(s.log.streams, s))]) {
-		if f.passesOnPreamble(older) {
-			return older.Progress.Preamble
-		}
+// open opens the text at the stream's progress, and the reader of its records.
+func (r *reading) open(options *input.Options, finished uint64, warnings *input.WarningSet) (err error) {
+	if err := r.file.open(); err != nil {
+		return err
 	}
-	return s.Progress.Preamble
-}
+	if r.text, err = r.file.from(r.at.Text.N); err != nil {
+		return err
+	}
 
-// inheritPreambles stores inheritedPreamble in the streams that were not begun. The older ones may be forgotten before these have text.
-func (f *follower) inheritPreambles(l *log) {
-	var last *stream
-	for _, s := range l.streams {
-		if last != nil && s.Progress.Start.Line == 0 {
-			s.Progress.Preamble = last.Progress.Preamble
-		}
-		if f.passesOnPreamble(s) {
-			last = s
-		}
-	}
-}
-
-// passesOnPreamble reports whether a stream's preamble holds for later ones. A file that has only replaced another in a folder is a table
-// of its own.
-func (f *follower) passesOnPreamble(s *stream) bool {
-	if s.Progress.Preamble == (input.Preamble{}) || f.selector.onlyNamed || f.needsWholeFile() {
-		return false
-	}
-	wasCopied := len(s.Copies) > 0
-	return s.Role == rotated || s.Grew || wasCopied || f.selector.isNamed(s.Log)
-}
-
-// swapColumnNames records the column names of a table, and returns those of the most similar earlier one.
-func (f *follower) swapColumnNames(names []string) (similar []string) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	for _, earlier := range f.columns {
-		if tables.ColumnNames(names).CountShared(earlier) >= tables.ColumnNames(names).CountShared(similar) {
-			similar = earlier
-		}
-	}
-	others := slices.DeleteFunc(slices.Clone(f.columns), func(earlier []string) bool { return slices.Equal(earlier, names) })
-	f.columns = append(others[max(0, len(others)+1-columnsMax):], names)
-	return similar
+	f := r.follower
+	r.records, err = options.Open(input.Sources{RecordBytesMax: f.RecordBytesMax, Stream: &input.Stream{
+		Name:            f.selector.displayName(r.stream),
+		Reader:          r,
+		LinesBefore:     r.at.Line,
+		Preamble:        r.from.Preamble,
+		Finished:        max(r.from.Lines, finished),
+		Unended:         r.from.Unended,
+		Offset:          r.offset,
+		Growing:         r.ending != final,
+		Joining:         r.ending == growing,
+		Warnings:        warnings,
+		SwapColumnNames: f.swapColumnNames,
+	}})
+	return err
 }
 
 func (r *reading) close() {
@@ -147,8 +115,10 @@ func (r *reading) Read(p []byte) (int, error) {
 			return 0, err
 		}
 	}
+
 	n := copy(p, r.kept[r.given:])
-	r.given, r.began = r.given+n, true
+	r.given += n
+	r.began = true
 	return n, nil
 }
 
@@ -160,19 +130,32 @@ func (r *reading) readBlock() error {
 	if len(r.kept) > keptBytesMax || !r.began || r.uncounted {
 		r.dropText()
 	}
+
 	have := len(r.kept)
 	n := int(min(blockBytes, r.to-r.at.Text.N-int64(have)))
 	block := slices.Grow(r.kept, n)[:have+n]
 	_, err := io.ReadFull(r.text, block[have:])
-	if changed := r.file.check(); changed != nil || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+	isShorter := errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
+	if r.file.check() != nil || isShorter {
 		return errChanged
-	} else if err != nil {
+	}
+	if err != nil {
 		return err
 	}
-	if r.kept = block; !r.began && r.at.Line == 0 && !f.disk.keepsNULs && !hasWideCharacters(block[:min(len(block), window)]) {
-		r.given = len(block) - len(bytes.TrimLeft(block, "\x00")) // the hole that copytruncate leaves before a writer without O_APPEND
+
+	r.kept = block
+	if !r.began && r.at.Line == 0 {
+		r.skipHole()
 	}
 	return nil
+}
+
+// skipHole passes the NULs that copytruncate leaves before the text of a writer without O_APPEND.
+func (r *reading) skipHole() {
+	head := r.kept[:min(len(r.kept), window)]
+	if !r.follower.disk.keepsNULs && !hasWideCharacters(head) {
+		r.given = len(r.kept) - len(bytes.TrimLeft(r.kept, "\x00"))
+	}
 }
 
 // dropText forgets the kept text, except for what may be the beginning of a line's end.
@@ -181,121 +164,17 @@ func (r *reading) dropText() {
 	if end, _ := r.records.LineEnd(); end == nil && r.began {
 		r.uncounted = true
 	}
-	at, n := r.advance(^uint64(0))
+
+	at, n := r.advance(math.MaxUint64)
 	rest := max(0, len(r.kept)-n-spare) / spare * spare
 	at.Text = at.Text.add(r.kept[n : n+rest])
 	r.drop(at, n+rest)
 }
 
 func (r *reading) drop(at place, n int) {
-	r.at, r.kept, r.given = at, append(r.kept[:0], r.kept[n:]...), r.given-n
-}
-
-// advance returns the end of a line, or of the last one before it in the text that was given. n is its distance from r.at.
-func (r *reading) advance(line uint64) (at place, n int) {
-	end, unit := r.records.LineEnd()
-	text, at := r.kept[:r.given], r.at
-	if end == nil || r.uncounted || line <= at.Line {
-		return at, 0
-	}
-	if count := uint64(bytes.Count(text, end)); len(end) == 1 && count <= line-at.Line {
-		n, at.Line = bytes.LastIndexByte(text, end[0])+1, at.Line+count
-	}
-	for from := n; at.Line < line; {
-		i := bytes.Index(text[from:], end)
-		if i < 0 {
-			break
-		}
-		if from += i; from%unit != 0 {
-			from++
-			continue
-		}
-		from += len(end)
-		n, at.Line = from, at.Line+1
-	}
-	at.Text = at.Text.add(text[:n])
-	return at, n
-}
-
-// mark is a progress that is not committed yet.
-type mark struct {
-	progress
-	at   place
-	n    int  // see advance
-	ends bool // it is the end of the reading
-}
-
-// markAfter returns the progress after a line.
-func (r *reading) markAfter(line uint64) mark {
-	m := mark{progress: r.from}
-	if m.at, m.n = r.advance(line); m.n > 0 {
-		m.Start, m.Preamble = m.at, r.records.PreambleAfter(m.at.Line)
-	}
-	if line < m.Lines || line == m.Lines && m.Start.Line < line { // it reads lines again that were finished before
-		return m
-	}
-	m.Lines, m.Unended, m.Sent, m.Pending = line, input.Unended{}, m.Start.Text, m.Start.Line < line
-	if m.Pending {
-		m.Sent = r.textRead()
-	}
-	return m
-}
-
-func (r *reading) textRead() sum {
-	if read := r.at.Text.add(r.kept[:r.given]); read.N >= r.from.Sent.N {
-		return read
-	}
-	return r.from.Sent
-}
-
-// markBefore returns the progress before the record with a tag.
-func (r *reading) markBefore(tag uint64) mark { return r.markAfter(tag - r.offset - 1) }
-
-// markReturned returns the progress after the records that were returned.
-func (r *reading) markReturned() mark { return r.markAfter(r.records.FinishedLines()) }
-
-// markEnd returns the progress after Next has returned io.EOF.
-func (r *reading) markEnd() mark {
-	if r.records.HasRest() {
-		m := r.markReturned()
-		m.ends = true
-		return m
-	}
-	lines, unended := r.records.FinishedLines(), r.records.Unended()
-	m := r.markAfter(min(lines, unended.Line-1)) // without such a record, the subtraction gives the highest number
-	if m.Lines, m.Unended, m.Pending, m.ends = max(lines, m.Lines), unended, false, true; m.Start.Text.N < r.to {
-		m.Sent = r.textRead()
-	} else {
-		m.Sent = m.Start.Text
-	}
-	return m
-}
-
-// commit makes a mark the stream's progress. The caller holds the follower's lock.
-func (r *reading) commit(m mark) {
-	s := r.stream
-	if !reflect.DeepEqual(s.Progress, m.progress) || s.Stopped {
-		r.follower.unsaved = max(r.follower.unsaved, lazy)
-	}
-	if m.Lines > s.Progress.Lines {
-		s.stuck = time.Time{}
-	}
-	r.from, s.Progress, s.Stopped = m.progress, m.progress, false
-	if m.Sent.N > s.Seen.Len { // a scan has found a shorter copy meanwhile
-		r.follower.markStale(s.log)
-	}
-	if r.drop(m.at, m.n); m.ends && m.finishedBytes() < r.to {
-		r.noteRest()
-	}
-}
-
-// noteRest records that the text ends within a record. A run that ends by itself reports that at once, unless it is a log's last line.
-func (r *reading) noteRest() {
-	f, s := r.follower, r.stream
-	s.stuck = cmp.Or(s.stuck, s.changed)
-	if !f.Follow || f.ExitAtEnd && r.records.HasOpenRow() || time.Since(s.stuck) > patience {
-		f.reportWaiting(s)
-	}
+	r.at = at
+	r.kept = append(r.kept[:0], r.kept[n:]...)
+	r.given -= n
 }
 
 // noteRecord warns if a record is one whose beginning was sent before.
@@ -318,7 +197,9 @@ func (f *follower) countSkipped(ctx context.Context, s *stream) error {
 	if t.to == 0 {
 		return nil
 	}
-	r, err := f.read(t, f.Input, 0, 1<<62, new(input.WarningSet))
+
+	const allLines = 1 << 62
+	r, err := f.read(t, f.Input, 0, allLines, new(input.WarningSet))
 	if err != nil {
 		return err
 	}
@@ -327,8 +208,12 @@ func (f *follower) countSkipped(ctx context.Context, s *stream) error {
 	if _, err := r.records.Next(ctx); err != io.EOF {
 		return err
 	}
+
 	m := r.markEnd()
-	m.Skip, m.Skipped, m.ends = 0, t.to, false
+	m.Skip = 0
+	m.Skipped = t.to
+	m.ends = false
+
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	r.commit(m)

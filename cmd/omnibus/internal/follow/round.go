@@ -58,7 +58,8 @@ func (r *rounds) scanAndCollect(ctx context.Context) ([]task, error) {
 		pause := time.Until(r.scanned.Add(r.interval))
 		r.mu.Unlock()
 		err := sleep(ctx, pause)
-		if r.mu.Lock(); err != nil {
+		r.mu.Lock()
+		if err != nil {
 			return nil, err
 		}
 		r.err = cmp.Or(r.err, r.scan())
@@ -72,12 +73,15 @@ func (r *rounds) scanAndCollect(ctx context.Context) ([]task, error) {
 // collect returns the work of the last scan. Logs are in the order of their oldest unfinished files. A list keeps its own order, after the
 // files that were begun.
 func (r *rounds) collect(now time.Time) []task {
-	if r.count++; r.count == 1 {
+	r.count++
+	if r.count == 1 {
 		r.deadline = now.Add(max(settle, r.recordTimeout()) + pollMax)
 	}
-	if r.again = false; r.calm != nil && r.calm.done {
+	r.again = false
+	if r.calm != nil && r.calm.done {
 		return nil
 	}
+
 	var logs [][]task
 	for _, l := range r.logs {
 		r.again = r.again || l.stale
@@ -101,7 +105,8 @@ func (r *rounds) collect(now time.Time) []task {
 // collectLog returns the work of a log. A stream waits for the older ones, except for half a line that may never be completed.
 func (r *rounds) collectLog(l *log, now time.Time) (tasks []task) {
 	if l.wait && !r.runsForever() && len(l.streams) == 0 && now.After(r.deadline) { // nothing waits for this archive, so the run does not either
-		l.wait, l.failed = false, []string{l.entries[0].path}
+		l.wait = false
+		l.failed = []string{l.entries[0].path}
 		r.say(newMessage(kindUnreadable, "%s is not sent: %v", l.entries[0].path, l.files[0].broken))
 	}
 	r.again = r.again || l.wait || l.hasBacklog
@@ -113,7 +118,10 @@ func (r *rounds) collectLog(l *log, now time.Time) (tasks []task) {
 			break
 		}
 		ending, soon := r.endingOf(s, now)
-		r.again = r.again || soon && now.Before(r.deadline)
+		if soon && now.Before(r.deadline) {
+			r.again = true
+		}
+
 		switch tried := s.tried == (attempt{s.Seen, ending}); {
 		case tried && s.failed:
 			return tasks
@@ -130,7 +138,8 @@ func (r *rounds) collectLog(l *log, now time.Time) (tasks []task) {
 			tasks = append(tasks, task{s, s.Seen.Len, ending, s.Seen})
 		}
 		if soon && s.Role != live && !s.Newest {
-			if s.holding = cmp.Or(s.holding, now); now.Sub(s.holding) < 2*settle {
+			s.holding = cmp.Or(s.holding, now)
+			if now.Sub(s.holding) < 2*settle {
 				r.again = true
 				break
 			}
@@ -145,9 +154,11 @@ func (f *follower) hasWork(s *stream) bool {
 	case s.file == nil || s.Role == dormant:
 		return false
 	case p.Skip > 0: // the files after it may need its column names
-		return s.isUnfinished() || s.Role == live && f.FromEnd && f.Input.IsTable()
+		hasSkippedNames := s.Role == live && f.FromEnd && f.Input.IsTable()
+		return s.isUnfinished() || hasSkippedNames
 	default:
-		return s.isUnfinished() || f.Input.Format == "raw" && p.Lines == 0 && s.file.matched
+		isUnsentRecord := f.Input.Format == "raw" && p.Lines == 0 && s.file.matched // even if it is empty
+		return s.isUnfinished() || isUnsentRecord
 	}
 }
 

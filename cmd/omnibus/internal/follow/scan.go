@@ -223,9 +223,11 @@ func (f *follower) table() table {
 	t := table{Since: f.since, LastID: f.lastID, Columns: f.columns, Rows: make([]row, 0, f.countRows())}
 	for _, name := range slices.Sorted(maps.Keys(f.logs)) {
 		for _, s := range f.logs[name].streams {
-			if t.Rows = append(t.Rows, s.row); s.acked != nil {
-				t.Rows[len(t.Rows)-1].Progress = *s.acked
+			r := s.row
+			if s.acked != nil {
+				r.Progress = *s.acked
 			}
+			t.Rows = append(t.Rows, r)
 		}
 	}
 	return t.withPaths(escapePath)
@@ -244,7 +246,9 @@ func (f *follower) start(ctx context.Context) error {
 				unsettled[l] = true
 			}
 		}
-		if pending = unsettled; f.since == 0 {
+		pending = unsettled
+
+		if f.since == 0 {
 			f.since = began.UnixNano()
 		}
 		if len(pending) > 0 {
@@ -271,19 +275,21 @@ func (f *follower) reportMissingArguments() {
 // scan looks at the logs that have changed, and saves the table. A log that changes meanwhile stays stale.
 func (f *follower) scan() error {
 	now := time.Now()
-	if f.listing.renew(now); f.calm != nil && f.listing.isCurrent(now) && f.calm.lasts(now) {
+	f.listing.renew(now)
+	if f.calm != nil && f.listing.isCurrent(now) && f.calm.lasts(now) {
 		f.scanned = now
 		return f.saveIfDue()
 	}
-	f.calm, f.searched = nil, make(map[string]map[uint64]string)
-	defer func() { f.scanned, f.searched = now, nil }()
+
+	f.calm = nil
+	f.searched = make(map[string]map[uint64]string)
+	defer func() {
+		f.scanned = now
+		f.searched = nil
+	}()
+
 	relisted := f.refreshListing(now)
-	var due []*log
-	for _, l := range f.logs {
-		if f.poll(l, relisted, now) {
-			due = append(due, l)
-		}
-	}
+	due := f.dueLogs(relisted, now)
 	f.interval = pollInterval(time.Since(now))
 	if !f.grouped {
 		return nil
@@ -291,29 +297,8 @@ func (f *follower) scan() error {
 	if len(due) == 0 && !relisted {
 		f.calm = f.newCalm(now)
 	}
-	slices.SortFunc(due, func(a, b *log) int { return cmp.Compare(a.name, b.name) })
-	var looks []*look
-	for _, l := range due {
-		k, err := f.look(l, now)
-		if err == nil {
-			looks = append(looks, k)
-		} else if err != errChanged { // such as an error of the disk
-			l.stale, l.entries, l.due, l.failed = false, slices.Clone(f.listing.logs[l.name]), now.Add(settle), []string{l.name}
-			f.say(newMessage(kindUnreadable, "%s is not sent: %v", l.name, err))
-		}
-	}
-	if len(looks) > 0 && !f.listing.isCurrent(time.Now()) {
-		f.listing, f.grouped = list(f.selector, f.logs, f.listing, time.Now()), false
-	}
-	looks = slices.DeleteFunc(looks, func(k *look) bool {
-		same := slices.EqualFunc(k.entries, f.listing.logs[k.log.name], func(a, b entry) bool {
-			return a.path == b.path && a.status.inode == b.status.inode
-		})
-		if !same {
-			k.close()
-		}
-		return !same
-	})
+
+	looks := f.dropOutdated(f.lookAtAll(due, now))
 	f.reportRepeats(looks)
 	for _, k := range looks {
 		f.apply(k, now)
@@ -329,6 +314,57 @@ func (f *follower) scan() error {
 	return f.saveIfDue()
 }
 
+// dueLogs returns the logs that need a look.
+func (f *follower) dueLogs(relisted bool, now time.Time) (due []*log) {
+	for _, l := range f.logs {
+		if f.poll(l, relisted, now) {
+			due = append(due, l)
+		}
+	}
+	return due
+}
+
+// lookAtAll returns the looks that succeed, by the names of their logs. A log that cannot be read is reported, and tried again later.
+func (f *follower) lookAtAll(logs []*log, now time.Time) (looks []*look) {
+	slices.SortFunc(logs, func(a, b *log) int { return cmp.Compare(a.name, b.name) })
+	for _, l := range logs {
+		k, err := f.look(l, now)
+		switch {
+		case err == nil:
+			looks = append(looks, k)
+		case err != errChanged: // such as an error of the disk
+			l.stale = false
+			l.entries = slices.Clone(f.listing.logs[l.name])
+			l.due = now.Add(settle)
+			l.failed = []string{l.name}
+			f.say(newMessage(kindUnreadable, "%s is not sent: %v", l.name, err))
+		}
+	}
+	return looks
+}
+
+// dropOutdated closes and removes the looks whose logs have got other files meanwhile.
+func (f *follower) dropOutdated(looks []*look) (current []*look) {
+	if len(looks) > 0 && !f.listing.isCurrent(time.Now()) {
+		f.relist(time.Now())
+	}
+
+	isSameFile := func(a, b entry) bool { return a.path == b.path && a.status.inode == b.status.inode }
+	for _, k := range looks {
+		if slices.EqualFunc(k.entries, f.listing.logs[k.log.name], isSameFile) {
+			current = append(current, k)
+		} else {
+			k.close()
+		}
+	}
+	return current
+}
+
+func (f *follower) relist(now time.Time) {
+	f.listing = list(f.selector, f.logs, f.listing, now)
+	f.grouped = false
+}
+
 // pollInterval returns the time between two scans that each take so long.
 func pollInterval(took time.Duration) time.Duration {
 	return min(max(pollShare*took, pollMin), pollMax)
@@ -336,21 +372,28 @@ func pollInterval(took time.Duration) time.Duration {
 
 // refreshListing lists the folders again if they may have changed, and reports whether it did.
 func (f *follower) refreshListing(now time.Time) (relisted bool) {
-	if relisted = !f.listing.isCurrent(now); relisted {
-		f.listing, f.grouped = list(f.selector, f.logs, f.listing, now), false
+	if !f.listing.isCurrent(now) {
+		f.relist(now)
+		relisted = true
 	}
+
 	for !f.grouped {
 		for name := range f.listing.logs {
 			f.logNamed(name)
 		}
-		relist, err := f.regroup()
-		if f.grouped = err == nil && !relist; err != nil {
+		mustRelist, err := f.regroup()
+		if err != nil {
 			f.listing.at = time.Time{}
 			break
-		} else if relist {
-			f.listing, relisted = list(f.selector, f.logs, f.listing, now), true
+		}
+
+		f.grouped = true
+		if mustRelist {
+			f.relist(now)
+			relisted = true
 		}
 	}
+
 	for _, path := range slices.Sorted(maps.Keys(f.listing.failed)) {
 		if err := f.listing.failed[path]; errors.Is(err, errForeignLink) {
 			f.say(newMessage(kindUnreadable, "%v", err))
@@ -379,108 +422,13 @@ func (f *follower) poll(l *log, relisted bool, now time.Time) bool {
 		} else if s, _ := statPath(e.path); s.inode == e.status.inode {
 			e.status = s
 		} else {
-			f.listing.at, l.stale = time.Time{}, true
+			f.listing.at = time.Time{}
+			l.stale = true
 		}
 	}
 	isDue := !l.due.IsZero() && !now.Before(l.due)
 	l.stale = l.stale || isDue || l.hasBacklog || !slices.Equal(entries, l.entries)
 	return l.stale
-}
-
-// apply makes a decision the state of its log.
-func (f *follower) apply(k *look, now time.Time) {
-	if k.grown != nil {
-		f.applyGrowth(k, now)
-		return
-	}
-
-	l := k.log
-	for _, loss := range k.losses {
-		f.reportLoss(loss)
-	}
-	for _, m := range k.messages {
-		f.say(m)
-	}
-	before := make(map[*row]*stream, len(l.streams))
-	for _, s := range l.streams {
-		before[&s.row], s.file = s, nil
-	}
-	streams := make([]*stream, 0, len(k.streams))
-	for _, p := range k.streams {
-		s := before[p.before]
-		if delete(before, p.before); s == nil {
-			f.lastID = max(f.lastID+1, now.UnixMicro()) // a restored table must not give out an ID again
-			s, p.ID = &stream{log: l}, f.lastID
-		}
-		f.place(s, p, now)
-		streams = append(streams, s)
-	}
-	if len(before) > 0 || len(k.losses) > 0 {
-		f.unsaved = urgent
-	}
-	for _, disk := range l.files {
-		disk.close()
-	}
-	l.streams, l.files, l.entries, l.wait, l.failed, l.stale, l.first = streams, k.files, k.entries, k.wait, k.failed, false, false
-	slices.SortFunc(l.files, func(a, b *diskFile) int { return compareInodes(a.status.inode, b.status.inode) })
-	l.examined = nil
-	l.mustDecide = false
-	l.hasBacklog = k.postponed != nil
-	if !l.hasBacklog {
-		l.heads = nil
-	}
-	f.inheritPreambles(l)
-	if l.due, f.skipped = l.nextLook(now), append(f.skipped, k.skipped...); len(streams) == 0 && len(k.entries) == 0 {
-		delete(f.logs, l.name)
-	}
-}
-
-// place updates a stream.
-func (f *follower) place(s *stream, p *placement, now time.Time) {
-	was := &s.row
-	switch {
-	case p.ID != was.ID || p.Gone != was.Gone || p.Seen.ID != was.Seen.ID || p.Role != was.Role || p.Newest != was.Newest || !slices.Equal(p.Copies, was.Copies):
-		f.unsaved = urgent
-	case p.Seen != was.Seen || p.Path != was.Path || p.Growing != was.Growing:
-		f.unsaved = max(f.unsaved, lazy)
-	}
-	if p.Gone != 0 && was.Gone == 0 && was.Role == live && !p.lost {
-		f.gone++
-	}
-	if written := time.Unix(0, p.Seen.Modified); s.changed.IsZero() && written.Before(now) {
-		s.changed = written
-	} else if s.changed.IsZero() || p.Seen.Len != was.Seen.Len { // the file's clock may be another machine's
-		s.changed = now
-	}
-	s.row, s.altered, s.lost = p.row, s.altered || p.altered, s.lost || p.lost
-	s.queued = p.queued
-	if p.file != nil {
-		s.file = p.file.text.(*diskFile)
-	}
-}
-
-// nextLook returns when a log needs a look although its entries stay the same, or zero. The longer it has rested, the later that is.
-func (l *log) nextLook(now time.Time) (due time.Time) {
-	consider := func(changed time.Time) {
-		if at := now.Add(min(now.Sub(changed).Abs()/8, patience/8)); due.IsZero() || at.Before(due) {
-			due = at
-		}
-	}
-	for _, f := range l.files {
-		if f.isPreallocated() {
-			return now
-		} else if f.broken != nil {
-			consider(time.Unix(0, f.Modified))
-		}
-	}
-	for _, s := range l.streams {
-		if s.file != nil && s.Role != dormant && (s.Role == moved || s.Growing || s.isUnfinished()) {
-			consider(s.changed)
-		} else if at := time.Unix(0, s.Gone).Add(memory + settle); s.Gone != 0 && len(s.Copies) == 0 && (due.IsZero() || at.Before(due)) {
-			due = at
-		}
-	}
-	return due
 }
 
 // reportRepeats names each new archive that has the text of a stream which has just vanished from another log.
@@ -583,7 +531,8 @@ func (f *follower) Result() Result {
 	defer f.mu.Unlock()
 	r := Result{Missing: f.losses, Gone: f.gone}
 	if f.listing != nil {
-		r.Files, r.Failed = len(f.listing.matched), slices.Collect(maps.Keys(f.listing.failed))
+		r.Files = len(f.listing.matched)
+		r.Failed = slices.Collect(maps.Keys(f.listing.failed))
 	}
 	for _, l := range f.logs {
 		r.Failed = append(r.Failed, l.failed...)

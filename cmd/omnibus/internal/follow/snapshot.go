@@ -109,12 +109,16 @@ func (f *follower) decide(k *look, streams []*stream, now time.Time) {
 		log: k.log.name, now: now, since: f.since, first: k.log.first, fromEnd: f.FromEnd, watched: now.Sub(f.scanned) < watchedWithin,
 		named: f.selector.isNamed(k.log.name), copied: f.isAfterCopy(), list: f.selector.onlyNamed, postponed: k.postponed,
 	}
-	files, rows := make([]*file, len(k.files)), make([]*row, len(streams))
+
+	files := make([]*file, len(k.files))
 	for i, disk := range k.files {
-		if files[i] = &disk.file; disk.role == live && disk.path != s.log {
+		files[i] = &disk.file
+		if disk.role == live && disk.path != s.log {
 			s.origin = disk.path
 		}
 	}
+
+	rows := make([]*row, len(streams))
 	for i, stream := range streams {
 		rows[i] = &stream.row
 	}
@@ -125,7 +129,8 @@ func (f *follower) decide(k *look, streams []*stream, now time.Time) {
 func (f *follower) addFiles(k *look, entries []entry) error {
 	for _, e := range entries {
 		disk, err := f.openFile(k.log, e)
-		if k.files = append(k.files, disk); err != nil {
+		k.files = append(k.files, disk)
+		if err != nil {
 			return err
 		}
 	}
@@ -197,22 +202,29 @@ func (f *follower) addMovedFiles(k *look, now time.Time) error {
 		if disk := byInode[s.Seen.ID.Inode]; s.Gone != 0 || (disk != nil && disk.isInode(&s.row)) {
 			continue
 		}
+
 		e := entry{path: s.Path, role: moved}
-		if s.file != nil && s.file.handle != nil {
+		isOpen := s.file.sharedHandle() != nil
+		if isOpen {
 			e.status = s.file.status
-		} else if e.path, e.status = f.search(&s.row); !e.status.regular {
+		} else {
+			e.path, e.status = f.search(&s.row)
+		}
+		if !isOpen && !e.status.regular {
 			continue
 		}
-		if !selected || f.selector.onlyNamed && s.file.sharedHandle() == nil {
+		if !selected || (f.selector.onlyNamed && !isOpen) {
 			e.role = dormant
 		}
+
 		disk, err := f.openFile(k.log, e)
 		over := s.Role == moved && e.role == moved && k.hasOutlived(s, disk, now)
 		if err == nil && (over || !disk.isInode(&s.row)) {
 			disk.close()
 			continue
 		}
-		if k.files = append(k.files, disk); err != nil {
+		k.files = append(k.files, disk)
+		if err != nil {
 			return err
 		}
 		byInode[disk.ID.Inode] = disk

@@ -11,12 +11,14 @@ import (
 // stop records that a stream has stopped at bad input. A correction must keep the sent text, so that must end before the bad input.
 // The caller holds the lock.
 func (f *follower) stop(s *stream) {
-	s.Stopped, f.unsaved = true, urgent
+	s.Stopped = true
+	f.unsaved = urgent
 	if !s.Progress.Pending || f.Input.Format != "json" || s.file == nil {
 		return
 	}
-	disk := *s.file
-	if disk.handle = disk.handle.share(); disk.open() != nil {
+
+	disk := s.file.withOwnHandle()
+	if disk.open() != nil {
 		return
 	}
 	defer disk.close()
@@ -35,7 +37,8 @@ func sumOfValues(text io.Reader, n uint64) (_ sum, ok bool) {
 	}
 	var read summer
 	limited := &io.LimitedReader{R: io.TeeReader(buffered, &read)}
-	values, lines := decoding.SplitJSON(limited, true), make([]byte, blockBytes)
+	values := decoding.SplitJSON(limited, true)
+	lines := make([]byte, blockBytes)
 	for err := error(nil); n > 0 && err == nil; {
 		var size int
 		limited.N = int64(n) // a byte ends at most one value, so this reads nothing after the last

@@ -125,12 +125,22 @@ type table struct {
 	Columns [][]string `json:"column_names,omitempty"`
 }
 
+// rewind is progress.rewind for each row.
+func (t *table) rewind() {
+	for i := range t.Rows {
+		t.Rows[i].Progress.rewind()
+	}
+}
+
 // withPaths returns a copy whose paths have passed through convert.
 func (t table) withPaths(convert func(string) string) table {
 	t.Rows = slices.Clone(t.Rows)
 	for i := range t.Rows {
 		r := &t.Rows[i]
-		r.Log, r.Origin, r.Path, r.Form = convert(r.Log), convert(r.Origin), convert(r.Path), convert(r.Form)
+		r.Log = convert(r.Log)
+		r.Origin = convert(r.Origin)
+		r.Path = convert(r.Path)
+		r.Form = convert(r.Form)
 	}
 	return t
 }
