@@ -86,8 +86,10 @@ func (l *log) takeSnapshot(k *look) {
 func (f *follower) place(s *stream, p *placement, now time.Time) {
 	was := &s.row
 	hasOtherFiles := p.Gone != was.Gone || p.Seen.ID != was.Seen.ID || !slices.Equal(p.Copies, was.Copies)
+	// A journal's note has no Grew, and a restart takes a longer text in it for growth.
+	outgrewUnended := was.Progress.Unended.Line > 0 && p.Seen.Len > was.Seen.Len
 	switch {
-	case hasOtherFiles || p.ID != was.ID || p.Role != was.Role || p.Newest != was.Newest:
+	case hasOtherFiles || outgrewUnended || p.ID != was.ID || p.Role != was.Role || p.Newest != was.Newest:
 		f.unsaved = urgent
 	case p.Seen != was.Seen || p.Path != was.Path || p.Growing != was.Growing:
 		f.unsaved = max(f.unsaved, lazy)

@@ -17,6 +17,10 @@ const (
 	patience = time.Minute
 	// memory is how long a stream without a file is remembered.
 	memory = 24 * time.Hour
+
+	// comparedBytesMax is the length up to which a start compares all the sent text of a file that has grown. It covers exports, and spares a
+	// run from cron the reading of a large log.
+	comparedBytesMax = 1 << 30
 )
 
 // role is how a file belongs to its log.
@@ -80,6 +84,15 @@ func (f *file) beginsWith(other *file) bool {
 	return ok && f.begins(sum{other.Len, crc})
 }
 
+// hasLineEndAt reports whether a line ends at a place. A nil delimiter is a newline, in UTF-8 or UTF-16.
+func (f *file) hasLineEndAt(at int64, delimiter []byte) bool {
+	ends := []string{"\n", "\r", "\x00\n", "\x00\r"}
+	if delimiter != nil {
+		ends = []string{string(delimiter)}
+	}
+	return slices.ContainsFunc(ends, func(end string) bool { return f.hasAt(at, sum{}.add([]byte(end))) })
+}
+
 // isInode reports whether the file is the one that held a row.
 func (f *file) isInode(r *row) bool {
 	bornApart := f.ID.Born != r.Seen.ID.Born && f.ID.Born != 0 && r.Seen.ID.Born != 0 // the number was used again
@@ -103,12 +116,14 @@ type situation struct {
 	now         time.Time
 	since       int64 // see table.Since
 	first       bool  // it is the log's first look at the first start
+	starting    bool  // it is the log's first look in this run
 	fromEnd     bool
-	watched     bool  // the last look was a moment ago
-	named       bool  // an argument names the log, and does not only match it
-	copied      bool  // it is the first look after the table was copied or restored, perhaps with the files
-	list        bool  // only files that are named are read
-	postponed   *file // the oldest archive that is left to a later look, without its text; or nil
+	delimiter   []byte // ends a line; nil for a newline
+	watched     bool   // the last look was a moment ago
+	named       bool   // an argument names the log, and does not only match it
+	copied      bool   // it is the first look after the table was copied or restored, perhaps with the files
+	list        bool   // only files that are named are read
+	postponed   *file  // the oldest archive that is left to a later look, without its text; or nil
 }
 
 // isOld reports whether a new file is not to be sent: it was rotated before the first start, or --from-end skips it.
@@ -252,7 +267,7 @@ func (d *decision) recordHolder(p *placement) {
 	}
 
 	p.Growing = f.role == live && p.Seen.Len > 0 && f.Len > p.Seen.Len
-	p.Grew = p.Grew || p.wasAppendedTo()
+	p.Grew = p.Grew || d.wasAppendedTo(p)
 	p.Form = cmp.Or(p.newForm(), p.Form)
 
 	p.Path = f.path
@@ -262,9 +277,19 @@ func (d *decision) recordHolder(p *placement) {
 	p.Gone = 0
 }
 
-// wasAppendedTo reports whether the stream's file is longer than at the last look, also if it was empty then. A correction is no growth.
-func (p *placement) wasAppendedTo() bool {
-	return p.before != nil && !p.altered && p.length() > p.before.Seen.Len
+// wasAppendedTo reports whether a stream's file is longer than at the last look, also if it was empty then. A correction is no growth, and
+// neither is the next version of an export.
+func (d *decision) wasAppendedTo(p *placement) bool {
+	isLonger := p.before != nil && !p.altered && p.length() > p.before.Seen.Len
+	return isLonger && !d.omitsFinalNewline(p)
+}
+
+// omitsFinalNewline serves an export whose writer only puts newlines between its lines: the last line that was sent without one has turned
+// out to be whole.
+func (d *decision) omitsFinalNewline(p *placement) bool {
+	r := p.before
+	wasSentUnended := r.Progress.Unended.Line > 0 && r.Progress.Sent.N == r.Seen.Len
+	return wasSentUnended && p.file.hasLineEndAt(r.Seen.Len, d.delimiter)
 }
 
 func (d *decision) recordGone(p *placement) {

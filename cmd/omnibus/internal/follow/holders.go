@@ -68,15 +68,18 @@ func (r *row) isOriginal(f, older *file) bool {
 // isSameFile serves a log that grows or is renamed. A deleted file stays the row's while its archive exists, because a program may still
 // write to it.
 func (d *decision) isSameFile(f *file, r *row) bool {
-	if !f.isInode(r) || !f.has(r.Seen) || isRewritten(f, r) {
+	if !f.isInode(r) || !f.has(r.Seen) || d.isRewritten(f, r) {
 		return false
 	}
 	return f.hasLogsName() || !d.isSuperseded(f, r)
 }
 
-// isRewritten serves an export that is written again at the same length. Its ends may be the same, so all of the sent text decides.
-func isRewritten(f *file, r *row) bool {
-	return f.Len == r.Seen.Len && f.Modified != r.Seen.Modified && !f.agreesWithSent(r)
+// isRewritten serves an export that is overwritten. Its ends may be the same, so all of the sent text decides. A log grows between any two
+// looks, so a longer file is compared only at the start.
+func (d *decision) isRewritten(f *file, r *row) bool {
+	isTouched := f.Len == r.Seen.Len && f.Modified != r.Seen.Modified
+	mayBeLongerExport := f.Len > r.Seen.Len && d.starting && r.Progress.Sent.N <= comparedBytesMax
+	return (isTouched || mayBeLongerExport) && !f.agreesWithSent(r)
 }
 
 // hasLogsName reports whether the file is the log or one of its rotated files.
@@ -174,7 +177,8 @@ func (d *decision) isEarlyCopy(f *file, r *row) bool {
 func (d *decision) extendsSent(f *file, r *row) bool {
 	sent := r.Progress.Sent
 	isLonger := sent.N > 0 && f.Len > sent.N
-	return f.role == live && r.Role == live && isLonger && len(d.broken) == 0 && f.begins(sent)
+	isSameLog := f.role == live && r.Role == live && r.Gone == 0
+	return isSameLog && isLonger && len(d.broken) == 0 && f.begins(sent)
 }
 
 // mayFollow reports whether names and times let another file continue a stream. Equal text alone may be a banner, or a repeated export.
@@ -185,7 +189,7 @@ func (d *decision) mayFollow(f *file, r *row) bool {
 	case keepsTime(f, r):
 		return true
 	case f.role == live:
-		return d.mayContinueAsLog(f, r)
+		return r.mayContinueAsLog()
 	case r.Gone != 0: // a rotation makes its copy before it deletes the original
 		return false
 	default:
@@ -201,12 +205,9 @@ func keepsTime(f *file, r *row) bool {
 // hadLogsName reports whether the row's file was the log, or an archive with its name, such as orders.csv.gz.
 func (r *row) hadLogsName() bool { return r.Role == live || (r.Seen.Packed && r.Stamp == "") }
 
-// mayContinueAsLog serves a file that replaces the log: a correction, or an updated copy. After the log was missing, a file with no more
-// than its text is a repeated export, unless the user lists it.
-func (d *decision) mayContinueAsLog(f *file, r *row) bool {
-	mayBeRepeated := r.Gone != 0 && f.Len <= r.Seen.Len && !r.Stopped && !d.list
-	return r.hadLogsName() && !mayBeRepeated
-}
+// mayContinueAsLog serves a file that replaces the log: an updated copy, or a correction. After the log was missing, only a correction does.
+// A spool's next file is new, however it begins.
+func (r *row) mayContinueAsLog() bool { return r.hadLogsName() && (r.Gone == 0 || r.Stopped) }
 
 // hasOtherDate serves dated names, which compression keeps: the file of one day never continues that of another.
 func hasOtherDate(f *file, r *row) bool {

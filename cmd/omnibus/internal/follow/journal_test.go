@@ -388,7 +388,9 @@ func TestRun(t *testing.T) {
 			s.expect("a")
 			s.age("a.dat", 2*patience)
 			s.expect("{}")
-			s.write("a.dat", "\r\n[]")
+			s.write("a.dat", "\r\n")
+			s.expect()
+			s.write("a.dat", "[]")
 			s.age("a.dat", 2*patience)
 			s.expect("[waiting]")
 		}},

@@ -135,7 +135,7 @@ func (d *decision) mayHaveGap(p *placement) bool {
 
 // wasDropped serves a folder in which finished files come and go under the same name. Nothing has shown that name to be a log's.
 func (d *decision) wasDropped(p *placement) bool {
-	hasGrown := func(s *placement) bool { return s.Grew || s.wasAppendedTo() }
+	hasGrown := func(s *placement) bool { return s.Grew || d.wasAppendedTo(s) }
 	isLog := d.named || p.Origin != "" || slices.ContainsFunc(d.streams, hasGrown)
 	return !isLog && p.hasLeft() && !d.showsRotation()
 }

@@ -108,6 +108,7 @@ func (f *follower) decide(k *look, streams []*stream, now time.Time) {
 	s := situation{
 		log: k.log.name, now: now, since: f.since, first: k.log.first, fromEnd: f.FromEnd, watched: now.Sub(f.scanned) < watchedWithin,
 		named: f.selector.isNamed(k.log.name), copied: f.isAfterCopy(), list: f.selector.onlyNamed, postponed: k.postponed,
+		starting: f.starting, delimiter: f.Input.Delimiter,
 	}
 
 	files := make([]*file, len(k.files))
