@@ -166,7 +166,7 @@ func (h *heldRecords) add(ctx context.Context, r *Record, opts *accumulator.Appe
 	switch sizeMax := accumulator.RecordBytesMax(p.settings.MaxRequestBytes, p.settings.BufferBytes); {
 	case r.Partition.number < 0:
 		return Delivery{}, p.rejectRecord(r, opts, WherePartitioner, pipeline.NegativePartitionError(r.Partition.number))
-	case !r.Timestamp.IsZero() && pipeline.Millis(r.Timestamp) < 0:
+	case !r.Timestamp.IsZero() && pipeline.Millis(r.Timestamp) == pipeline.InvalidMillis:
 		return Delivery{}, p.rejectRecord(r, opts, WhereTimestampCheck, pipeline.InvalidTimestampError(r.Timestamp))
 	case size > sizeMax:
 		return Delivery{}, p.rejectRecord(r, opts, WhereSizeCheck, p.settings.tooLargeError(size, sizeMax))

@@ -234,7 +234,7 @@ func (j *journalProducer) convertRecord(to *journal.Record, r *Record, now time.
 		to.Timestamp = pipeline.Millis(r.Timestamp)
 		j.disk.Log().MarkOwnTimestamps()
 	}
-	if to.Timestamp < 0 {
+	if to.Timestamp == pipeline.InvalidMillis {
 		return WhereTimestampCheck, pipeline.InvalidTimestampError(r.Timestamp)
 	}
 	s := j.producer.settings

@@ -258,7 +258,7 @@ func (p *Producer) enqueueToPartition(
 	entry.Record.Headers, entry.Record.HeaderCount = headers, int32(len(r.Headers))
 	if r.Timestamp.IsZero() {
 		entry.Timestamp = route.Clock.Millis()
-	} else if entry.Timestamp = pipeline.Millis(r.Timestamp); entry.Timestamp < 0 {
+	} else if entry.Timestamp = pipeline.Millis(r.Timestamp); entry.Timestamp == pipeline.InvalidMillis {
 		return Delivery{}, p.rejectRecord(r, opts, WhereTimestampCheck, pipeline.InvalidTimestampError(r.Timestamp))
 	}
 	if size := entry.SizeMax(); size > route.SizeMax {

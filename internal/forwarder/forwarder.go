@@ -19,6 +19,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/pipeline"
 	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
 	"github.com/omnibus-kafka/omnibus/internal/retention"
+	"github.com/omnibus-kafka/omnibus/internal/timestamp"
 )
 
 // Config is the configuration of a Forwarder.
@@ -219,5 +220,12 @@ func (f *Forwarder) sendTimestamp(r *journal.Record, position uint64) time.Time 
 	if position < f.staleBefore[r.Topic] && !f.Source.State().OwnTimestamps {
 		return time.Now()
 	}
-	return time.UnixMilli(r.Timestamp)
+	return timestamp.FromMillis(r.Timestamp)
+}
+
+// checkRetention has a timestamp of a delivered record compared with its topic's retention. Without one, that counts from the delivery.
+func (f *Forwarder) checkRetention(topic string, millis int64) {
+	if millis != timestamp.NoneMillis {
+		f.retention.Add(topic, time.Since(time.UnixMilli(millis)))
+	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/accumulator"
 	"github.com/omnibus-kafka/omnibus/internal/bufferpool"
 	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
+	"github.com/omnibus-kafka/omnibus/internal/timestamp"
 )
 
 // ErrInvalidRecord means that a record cannot be sent as it is.
@@ -28,7 +29,7 @@ const WherePartitioner = "partitioner"
 //
 // The application's records take the same steps in the root package, where they are spread over few functions for speed.
 func (p *Pipeline) AppendStored(
-	ctx context.Context, topic string, partition int32, timestamp time.Time, e *recordbatch.Entry, opts *accumulator.AppendOptions,
+	ctx context.Context, topic string, partition int32, at time.Time, e *recordbatch.Entry, opts *accumulator.AppendOptions,
 ) (where string, err error) {
 	if opts.Wait >= 0 && ctx.Err() != nil {
 		return "context", context.Cause(ctx)
@@ -38,10 +39,10 @@ func (p *Pipeline) AppendStored(
 		return "metadata", err
 	}
 	if where, err = WherePartitioner, p.SetPartition(ctx, r, partition, opts); err == nil {
-		if timestamp.IsZero() {
+		if at.IsZero() {
 			e.Timestamp = p.Accumulator.Clock.Millis()
-		} else if e.Timestamp = Millis(timestamp); e.Timestamp < 0 {
-			return "timestamp check", InvalidTimestampError(timestamp)
+		} else if e.Timestamp = Millis(at); e.Timestamp == InvalidMillis {
+			return "timestamp check", InvalidTimestampError(at)
 		}
 		if size := e.SizeMax(); size > r.SizeMax {
 			return "size check", &bufferpool.TooLargeError{Wanted: int64(size), Max: int64(r.SizeMax)}
@@ -50,7 +51,7 @@ func (p *Pipeline) AppendStored(
 		_, err = p.Accumulator.Append(ctx, r.Topic, e, opts)
 	}
 	if errors.Is(err, accumulator.ErrRetired) { // the topic was dropped a moment ago, and is looked up again
-		return p.AppendStored(ctx, topic, partition, timestamp, e, opts)
+		return p.AppendStored(ctx, topic, partition, at, e, opts)
 	}
 	return where, err
 }
@@ -80,12 +81,18 @@ func NegativePartitionError(n int32) error {
 	return fmt.Errorf("%w: partition %d is negative; leave Record.Partition zero to let the partitioner decide", ErrInvalidRecord, n)
 }
 
-// Millis returns t in milliseconds since the epoch, or a negative number if Kafka cannot store it.
+// InvalidMillis is the result of Millis for a time that Kafka cannot store.
+const InvalidMillis = math.MinInt64
+
+// Millis returns t in milliseconds since the epoch, or InvalidMillis.
 func Millis(t time.Time) int64 {
-	if s := t.Unix(); s < 0 || s >= math.MaxInt64/1000 {
-		return -1 // UnixMilli would overflow
+	if s := t.Unix(); s >= 0 && s < math.MaxInt64/1000 { // UnixMilli overflows beyond that
+		return t.UnixMilli()
 	}
-	return t.UnixMilli()
+	if timestamp.IsNone(t) {
+		return timestamp.NoneMillis
+	}
+	return InvalidMillis
 }
 
 // InvalidTimestampError returns the error for a timestamp that Kafka cannot store.
