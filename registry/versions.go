@@ -39,6 +39,20 @@ func (c *Client) VersionsOf(ctx context.Context, s *Schema) ([]SubjectVersion, e
 	return versions, nil
 }
 
+// DeleteVersion deletes a version of a subject softly: it is no longer listed or the latest, and its id stays valid for readers.
+// What the client has cached about the version stays.
+func (c *Client) DeleteVersion(ctx context.Context, subject string, version int) error {
+	ctx, cancel := context.WithTimeout(ctx, c.config.Timeout)
+	defer cancel()
+
+	path := fmt.Sprintf("%s/versions/%d", subjectPath(subject), version)
+	if err := c.doWithRetry(ctx, http.MethodDelete, path, nil, new(int)); err != nil {
+		return withPackagePrefix(fmt.Errorf("deletion of version %d of %s: %w", version, subject, err))
+	}
+	c.invalidate(latestCacheKey(subject))
+	return nil
+}
+
 // idOf also finds the id of a schema that was requested by its GUID.
 func (c *Client) idOf(ctx context.Context, s *Schema) (int, error) {
 	if s.ID != 0 {

@@ -2,12 +2,20 @@ package journalsource
 
 import (
 	"context"
+	"errors"
 
+	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/journal"
 )
 
 // Refusal is [forwarder.Forwarder.Refusal]. Like Refusals and CheckSupport, it may be called after Start.
 func (s *Source) Refusal(topic string) error { return s.forwarder.Refusal(topic) }
+
+// Doubt returns why the records of a topic wait for the user's decision, or nil.
+func (s *Source) Doubt(topic string) *checkpoint.InDoubtError {
+	doubt, _ := errors.AsType[*checkpoint.InDoubtError](s.forwarder.TopicErrors()[topic])
+	return doubt
+}
 
 // Refusals is [forwarder.Forwarder.Refusals].
 func (s *Source) Refusals() map[string]error { return s.forwarder.Refusals() }

@@ -15,14 +15,33 @@ import (
 // TopicSettings returns a topic's settings by name, including defaults but without secrets. who is the client's principal,
 // for errors.
 func TopicSettings(ctx context.Context, client *Client, who broker.Principal, topic string) (map[string]string, error) {
+	settings, err := DescribeSettings(ctx, client, who, topic)
+	return settings.All, err
+}
+
+// Settings are a topic's settings by name.
+type Settings struct {
+	// All includes the defaults. Own has only those that were set for this topic.
+	All, Own map[string]string
+}
+
+// DescribeSettings is like TopicSettings, and also tells which settings are the topic's own.
+func DescribeSettings(ctx context.Context, client *Client, who broker.Principal, topic string) (Settings, error) {
 	described, err := describeResource(ctx, client.cluster, kmsg.ConfigResourceTypeTopic, topic)
 	if err != nil {
-		return nil, RequestError(ctx, err)
+		return Settings{}, RequestError(ctx, err)
 	}
 	if err := kerr.ErrorForCode(described.ErrorCode); err != nil {
-		return nil, TopicError(who, broker.TopicPermission(broker.OperationDescribeConfigs, topic), err, described.message())
+		return Settings{}, TopicError(who, broker.TopicPermission(broker.OperationDescribeConfigs, topic), err, described.message())
 	}
-	return described.values(), nil
+
+	settings := Settings{All: described.values(), Own: make(map[string]string)}
+	for _, config := range described.Configs {
+		if config.Source == kmsg.ConfigSourceDynamicTopicConfig && config.Value != nil {
+			settings.Own[config.Name] = *config.Value
+		}
+	}
+	return settings, nil
 }
 
 // brokerSettings returns a broker's settings by name. It returns none if they cannot be read, which most clients may not.

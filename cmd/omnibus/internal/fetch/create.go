@@ -12,10 +12,19 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/broker"
 )
 
-// Create creates the topic with the brokers' default replication, and waits until it can take records. It also succeeds if the topic was
-// created meanwhile, perhaps by an attempt whose response was lost.
-func (t *Topic) Create(ctx context.Context, partitions int, settings map[string]string) (m Metadata, err error) {
-	_, err = t.requestCreation(ctx, t.admin.CreateTopics, partitions, settings)
+// BrokersDefault leaves the number of partitions or replicas to the brokers.
+const BrokersDefault = -1
+
+// Spec describes a topic that is to be created.
+type Spec struct {
+	Partitions, Replicas int
+	Settings             map[string]string
+}
+
+// Create creates the topic, and waits until it can take records. It also succeeds if the topic was created meanwhile, perhaps by an
+// attempt whose response was lost.
+func (t *Topic) Create(ctx context.Context, spec Spec) (m Metadata, err error) {
+	_, err = t.requestCreation(ctx, t.admin.CreateTopics, spec)
 	if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
 		return Metadata{}, err
 	}
@@ -34,31 +43,35 @@ func (t *Topic) Create(ctx context.Context, partitions int, settings map[string]
 	return m, err
 }
 
-// SettingsIfCreated returns the settings that the topic would have after Create. It creates nothing.
-func (t *Topic) SettingsIfCreated(ctx context.Context, partitions int, settings map[string]string) (map[string]string, error) {
-	response, err := t.requestCreation(ctx, t.admin.ValidateCreateTopics, partitions, settings)
+// Preview returns the topic as Create would make it, with the defaults that the brokers tell in advance. It creates nothing.
+func (t *Topic) Preview(ctx context.Context, spec Spec) (Spec, error) {
+	response, err := t.requestCreation(ctx, t.admin.ValidateCreateTopics, spec)
 	if err != nil {
-		return nil, err
+		return Spec{}, err
 	}
 
-	all := maps.Clone(settings)
-	for name, config := range response.Configs {
-		all[name] = config.MaybeValue()
+	preview := Spec{
+		Partitions: max(spec.Partitions, int(response.NumPartitions)),
+		Replicas:   max(spec.Replicas, int(response.ReplicationFactor)),
+		Settings:   make(map[string]string),
 	}
-	return all, nil
+	for name, config := range response.Configs {
+		preview.Settings[name] = config.MaybeValue()
+	}
+	maps.Copy(preview.Settings, spec.Settings)
+	return preview, nil
 }
 
 type createFunc func(ctx context.Context, partitions int32, replicas int16, configs map[string]*string, topics ...string) (kadm.CreateTopicResponses, error)
 
-func (t *Topic) requestCreation(ctx context.Context, create createFunc, partitions int, settings map[string]string) (response kadm.CreateTopicResponse, err error) {
-	const brokersDefault = -1
+func (t *Topic) requestCreation(ctx context.Context, create createFunc, spec Spec) (response kadm.CreateTopicResponse, err error) {
 	configs := make(map[string]*string)
-	for name, value := range settings {
+	for name, value := range spec.Settings {
 		configs[name] = &value
 	}
 
 	err = t.retry(ctx, func() error {
-		responses, err := create(ctx, int32(partitions), brokersDefault, configs, t.name)
+		responses, err := create(ctx, int32(spec.Partitions), int16(spec.Replicas), configs, t.name)
 		if err != nil {
 			return err
 		}

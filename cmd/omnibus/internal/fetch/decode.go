@@ -1,7 +1,7 @@
 package fetch
 
 import (
-	"encoding/binary"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -10,90 +10,33 @@ import (
 )
 
 const (
-	// A piece ends with the batch that reaches pieceBytesMax, or with a compressed one, whose size is not known before.
+	// A piece ends with the batch that reaches pieceBytesMax. A batch that may be large is a piece of its own.
 	pieceBytesMax = 32 << 10
 	// One call of Next decodes pieces until it has this many bytes of keys and values, or this many records.
 	decodedBytesMax   = 512 << 10
 	decodedRecordsMax = 4096
 )
 
-// These are places in a batch. The formats before Kafka 0.11 have the first three too, and their offset is that of the last record.
-const (
-	lengthAt          = 8
-	lengthEnd         = 12
-	magicAt           = 16
-	epochAt           = 12
-	codecAt           = 22 // the low bits of the attributes
-	codecMask         = 7
-	lastOffsetDeltaAt = 23
-	lastOffsetEnd     = 27
-	batchMagic        = 2
-)
-
-// batchHeader is what the reader needs of a batch before it is decoded.
-type batchHeader struct {
-	size            int
-	next            Position
-	mayBeCompressed bool
-}
-
-// firstBatch describes the batch at the beginning of data. ok is false if there is none, or only a part of it.
-func firstBatch(data []byte) (h batchHeader, ok bool) {
-	if len(data) <= magicAt {
-		return h, false
-	}
-	h.size = lengthEnd + int(binary.BigEndian.Uint32(data[lengthAt:]))
-	if h.size <= magicAt || h.size > len(data) {
-		return h, false
-	}
-
-	h.next = Position{Offset: int64(binary.BigEndian.Uint64(data)) + 1, Epoch: NoEpoch}
-	h.mayBeCompressed = true
-	if data[magicAt] == batchMagic && h.size >= lastOffsetEnd {
-		h.next.Offset += int64(binary.BigEndian.Uint32(data[lastOffsetDeltaAt:]))
-		h.next.Epoch = int32(binary.BigEndian.Uint32(data[epochAt:]))
-		h.mayBeCompressed = data[codecAt]&codecMask != 0
-	}
-	return h, true
-}
-
-// wholeBatches returns the complete batches at the beginning of data, and the position after them.
-func wholeBatches(data []byte) (batches []byte, next Position) {
-	size := 0
-	for h, ok := firstBatch(data); ok; h, ok = firstBatch(data[size:]) {
-		size += h.size
-		next = h.next
-	}
-	return data[:size], next
-}
-
-// batchesOfPiece is like wholeBatches for the batches of one piece.
-func batchesOfPiece(data []byte) (batches []byte, next Position) {
-	size := 0
-	for h, ok := firstBatch(data); ok; h, ok = firstBatch(data[size:]) {
-		size += h.size
-		next = h.next
-		if h.mayBeCompressed || size >= pieceBytesMax {
-			break
-		}
-	}
-	return data[:size], next
-}
-
 // undecoded is a partition's part of a response.
 type undecoded struct {
 	partition int32
 	from      Position
 	end       int64
+	large     *largeBatch // the batch that is being cut, before all others; may be nil
 	batches   []byte
 	aborted   []kmsg.FetchResponseTopicPartitionAbortedTransaction // those that have not ended before from
 }
 
-// decoder turns responses into pieces. The zero value is ready.
+func (u *undecoded) isDone() bool {
+	return (u.large == nil && len(u.batches) == 0) || u.from.Offset >= u.end
+}
+
+// decoder turns responses into pieces.
 type decoder struct {
 	queue  []undecoded
 	pieces []Piece
-	memory reusedMemory
+	size   int // of their batches, after decompression
+	memory *reusedMemory
 }
 
 func (d *decoder) add(part undecoded) { d.queue = append(d.queue, part) }
@@ -105,19 +48,20 @@ func (d *decoder) decodeSome() ([]Piece, error) {
 	d.memory.reset()
 	clear(d.pieces)
 	d.pieces = d.pieces[:0]
+	d.size = 0
 
-	bytes, records := 0, 0
-	for !d.isEmpty() && bytes < decodedBytesMax && records < decodedRecordsMax {
+	records := 0
+	for !d.isEmpty() && d.size < decodedBytesMax && records < decodedRecordsMax {
 		part := &d.queue[0]
-		piece, size, err := d.decodePiece(part)
-		if err != nil {
+		piece := Piece{Partition: part.partition, From: part.from.Offset}
+		if err := d.decodePiece(part, &piece); err != nil {
 			return nil, fmt.Errorf("partition %d: %w", part.partition, err)
 		}
+		piece.Next = part.from
 		d.pieces = append(d.pieces, piece)
-		bytes += size
 		records += len(piece.Records)
 
-		if len(part.batches) == 0 || part.from.Offset >= part.end {
+		if part.isDone() {
 			*part = undecoded{} // frees the response
 			d.queue = d.queue[1:]
 		}
@@ -125,33 +69,124 @@ func (d *decoder) decodeSome() ([]Piece, error) {
 	return d.pieces, nil
 }
 
-// decodePiece takes the first batches from part. size is theirs after decompression.
-func (d *decoder) decodePiece(part *undecoded) (piece Piece, size int, err error) {
-	batches, next := batchesOfPiece(part.batches)
-	part.batches = part.batches[len(batches):]
+// decodePiece fills a piece with the next records of part.
+func (d *decoder) decodePiece(part *undecoded, piece *Piece) error {
+	if part.large != nil {
+		return d.decodeLarge(part, piece)
+	}
 
+	batches, last := part.takeBatches(piece)
+	if last.next.Offset <= part.from.Offset {
+		return nil
+	}
+	if !last.isLarge() {
+		err := d.decodeBatches(part, piece, batches, last.next)
+		if !errors.Is(err, kgo.ErrMaxDecompress) {
+			return err
+		}
+	}
+
+	if part.isAborted(&last) {
+		part.moveTo(last.next)
+		return nil
+	}
+	return part.beginLarge(piece, batches, last.next)
+}
+
+// takeBatches removes the batches of the next piece, and notes in that whether they have a gap.
+func (u *undecoded) takeBatches(piece *Piece) (batches []byte, last batchHeader) {
+	size := 0
+	from := u.from.Offset
+	for size < pieceBytesMax {
+		h, ok := firstBatch(u.batches[size:])
+		if !ok || (size > 0 && h.mayBeLarge()) {
+			break
+		}
+
+		piece.HasGap = piece.HasGap || h.lacksOffsetsFrom(from)
+		from = max(from, h.next.Offset)
+		size += h.size
+		last = h
+		if h.mayBeLarge() {
+			break
+		}
+	}
+
+	batches = u.batches[:size]
+	u.batches = u.batches[size:]
+	return batches, last
+}
+
+// beginLarge makes the following pieces come from one batch.
+func (u *undecoded) beginLarge(piece *Piece, batch []byte, next Position) (err error) {
+	u.large, err = openLargeBatch(batch, next)
+	if errors.Is(err, errTooLarge) {
+		u.leaveOut(piece, next)
+		return nil
+	}
+	return err
+}
+
+func (d *decoder) decodeLarge(part *undecoded, piece *Piece) error {
+	batch, next, err := part.large.cut(d.memory.buffers.take(decodedBytesMax))
+	d.memory.buffers.keep(batch)
+
+	switch {
+	case errors.Is(err, errTooLarge):
+		part.leaveOut(piece, next)
+		err = nil
+	case err == nil && next.Offset > part.from.Offset:
+		err = d.decodeBatches(part, piece, batch, next)
+	default: // a run that continues within the batch has had these records
+		d.size += len(batch)
+	}
+
+	if part.large.isDone() {
+		part.large = nil
+	}
+	return err
+}
+
+// leaveOut passes offsets that are too large to decode, unless an earlier run has passed them.
+func (u *undecoded) leaveOut(piece *Piece, next Position) {
+	if next.Offset > u.from.Offset {
+		piece.IsTooLarge = true
+		u.moveTo(next)
+	}
+}
+
+// decodeBatches gives a piece the committed records of some batches. next is the position after them.
+func (d *decoder) decodeBatches(part *undecoded, piece *Piece, batches []byte, next Position) error {
 	options := kgo.ProcessFetchPartitionOpts{
 		Offset: part.from.Offset, Partition: part.partition, IsolationLevel: kgo.ReadCommitted(), KeepControlRecords: true,
-		Pools: []kgo.Pool{&d.memory.records},
+		Pools: []kgo.Pool{&d.memory.records}, DisableCRCValidation: part.large != nil,
 	}
-	var decoded kgo.FetchPartition
-	if next.Offset > part.from.Offset {
-		data := &kmsg.FetchResponseTopicPartition{Partition: part.partition, RecordBatches: batches, AbortedTransactions: part.abortedBefore(next.Offset)}
-		decoded, _ = kgo.ProcessFetchPartition(options, data, &d.memory.buffers, func(m kgo.FetchBatchMetrics) { size += m.UncompressedBytes })
-		part.from = Position{Offset: min(next.Offset, part.end), Epoch: next.Epoch}
-	}
+	data := &kmsg.FetchResponseTopicPartition{Partition: part.partition, RecordBatches: batches, AbortedTransactions: part.abortedBefore(next.Offset)}
+	decoded, _ := kgo.ProcessFetchPartition(options, data, &d.memory.buffers, func(m kgo.FetchBatchMetrics) { d.size += m.UncompressedBytes })
 	if decoded.Err != nil {
-		return Piece{}, 0, decoded.Err
+		return decoded.Err
 	}
 
-	records := slices.DeleteFunc(decoded.Records, func(record *kgo.Record) bool {
+	part.moveTo(next)
+	piece.Records = slices.DeleteFunc(decoded.Records, func(record *kgo.Record) bool {
 		if record.Attrs.IsControl() {
 			part.endTransactions(record)
 			return true
 		}
 		return record.Offset >= part.end
 	})
-	return Piece{Partition: part.partition, Records: records, Next: part.from}, size, nil
+	return nil
+}
+
+func (u *undecoded) moveTo(next Position) {
+	u.from = Position{Offset: min(next.Offset, u.end), Epoch: next.Epoch}
+}
+
+// isAborted reports whether the next batch belongs to an aborted transaction.
+func (u *undecoded) isAborted(h *batchHeader) bool {
+	return slices.ContainsFunc(u.aborted, func(t kmsg.FetchResponseTopicPartitionAbortedTransaction) bool {
+		return t.ProducerID == h.transactionOf && t.FirstOffset <= h.first
+	})
 }
 
 // abortedBefore returns the aborted transactions that begin before an offset. A response may list thousands.

@@ -9,6 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/omnibus-kafka/omnibus"
 )
 
 // batchOf returns a batch from first to last. Compaction has left the records at these offsets, each with value.
@@ -25,10 +27,19 @@ func batchOf(first, last int64, codec kgo.CompressionCodec, value []byte, offset
 		b.Attributes = int16(kind)
 	}
 
-	const checkedFrom = 21
 	b.Length = int32(len(b.AppendTo(nil)) - lengthEnd)
 	b.CRC = int32(crc32.Checksum(b.AppendTo(nil)[checkedFrom:], crc32.MakeTable(crc32.Castagnoli)))
 	return b.AppendTo(nil)
+}
+
+// newDecoder returns a decoder with the limits of a topic. Nothing connects.
+func newDecoder(t *testing.T) *decoder {
+	topic, err := Open(omnibus.Config{Brokers: []string{"127.0.0.1:1"}}, "t")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(topic.Close)
+	return &decoder{memory: topic.memory}
 }
 
 func TestDecoder_PassesGapsAndKeepsToItsSpan(t *testing.T) {
@@ -44,7 +55,7 @@ func TestDecoder_PassesGapsAndKeepsToItsSpan(t *testing.T) {
 		{from: 2, end: 7, next: 7, want: []int64{4}},
 		{from: 8, end: NoEnd, next: 30},
 	} {
-		var d decoder
+		d := newDecoder(t)
 		d.add(undecoded{from: Position{Offset: test.from}, end: test.end, batches: batches})
 		pieces, err := d.decodeSome()
 		if err != nil || len(pieces) != 1 || !d.isEmpty() {
@@ -69,7 +80,7 @@ func TestDecoder_DecompressesLittleAtATime(t *testing.T) {
 	}
 	part.end = count
 
-	var d decoder
+	d := newDecoder(t)
 	total := 0
 	for d.add(part); !d.isEmpty(); {
 		pieces, err := d.decodeSome()
@@ -93,7 +104,7 @@ func TestDecoder_RejectsADamagedBatch(t *testing.T) {
 	batch := batchOf(0, 0, kgo.NoCompression(), []byte("value"), 0)
 	batch[len(batch)-2]++
 
-	var d decoder
+	d := newDecoder(t)
 	d.add(undecoded{partition: 4, end: 1, batches: batch})
 	if _, err := d.decodeSome(); err == nil || !strings.Contains(err.Error(), "partition 4") {
 		t.Errorf("got %v", err)

@@ -1,17 +1,20 @@
 // Package fetch reads the committed records of one topic for `omnibus copy`. franz-go provides the connections and decodes the batches.
 //
 //	topic.go    the requests about a topic, and how long they are retried
+//	create.go   a new topic
+//	watch.go    whether a topic is still the same one
 //	reader.go   which partition is fetched next, and what a response means
 //	request.go  one fetch request
+//	batches.go  the headers of batches
 //	decode.go   from batches to records
-//	state.go    how far a copy has got, as it is stored
+//	large.go    a batch that is decoded in parts
 //
 // Invariants:
 //
 //  1. A partition is in one request at a time, so its records keep their order across changes of the leader.
-//  2. Each offset of a span is passed exactly once: as a record, as a gap before a piece's Next, or as a Loss.
+//  2. Each offset of a span is passed exactly once: as a record, as an offset of a piece without a record, or as a Loss.
 //  3. Memory depends neither on the number of partitions nor on the compression ratio. Responses wait as they were received, and are
-//     decoded a few batches at a time, into memory that is reused.
+//     decoded a few batches at a time, into memory that is reused. What cannot be decoded within RecordBytesMax is left out, and reported.
 //
 // franz-go's consumer was rejected. It does not tell its position after a gap, so a partition whose last records were compacted away
 // would never seem to end. It also decompresses whole responses.

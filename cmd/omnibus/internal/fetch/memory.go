@@ -44,18 +44,15 @@ const keptBufferBytesMax = 8 << 20
 
 // bufferList implements kgo.Decompressor and kgo.PoolDecompressBytes.
 type bufferList struct {
-	decompressor kgo.Decompressor
+	decompressor kgo.Decompressor // it takes its buffers from this list
 	free, used   [][]byte
 }
 
-// Decompress decompresses a batch into a free buffer, which may have to grow.
+// Decompress decompresses a batch into a free buffer, which may have to grow. Beyond wholeBytesMax the error is kgo.ErrMaxDecompress.
 func (b *bufferList) Decompress(compressed []byte, codec kgo.CompressionCodecType) ([]byte, error) {
-	if b.decompressor == nil {
-		b.decompressor = kgo.DefaultDecompressor(b)
-	}
 	buffer, err := b.decompressor.Decompress(compressed, codec)
 	if err == nil {
-		b.used = append(b.used, buffer)
+		b.keep(buffer)
 	}
 	return buffer, err
 }
@@ -63,14 +60,22 @@ func (b *bufferList) Decompress(compressed []byte, codec kgo.CompressionCodecTyp
 // GetDecompressBytes returns a free buffer, or a new one.
 func (b *bufferList) GetDecompressBytes(compressed []byte, _ kgo.CompressionCodecType) []byte {
 	const usualRatio = 4
+	return b.take(min(usualRatio*len(compressed), wholeBytesMax))
+}
+
+// take returns an empty buffer. If none is free, the new one has room for size bytes.
+func (b *bufferList) take(size int) []byte {
 	if len(b.free) == 0 {
-		return make([]byte, 0, usualRatio*len(compressed))
+		return make([]byte, 0, size)
 	}
 	last := len(b.free) - 1
 	buffer := b.free[last]
 	b.free = slices.Delete(b.free, last, last+1)
-	return buffer
+	return buffer[:0]
 }
+
+// keep makes a buffer free again at the next reset.
+func (b *bufferList) keep(buffer []byte) { b.used = append(b.used, buffer) }
 
 // PutDecompressBytes does nothing: reset takes all buffers back.
 func (*bufferList) PutDecompressBytes([]byte) {}

@@ -49,8 +49,13 @@ type Piece struct {
 	Partition int32
 	// Records are the committed records among these offsets. There may be none.
 	Records []*kgo.Record
-	// Next is the position after the piece.
+	// From is the piece's first offset. Next is the position after it.
+	From int64
 	Next Position
+	// HasGap is set if compaction has removed records among these offsets, or may have.
+	HasGap bool
+	// IsTooLarge is set if the piece has no records because they cannot be decoded within RecordBytesMax.
+	IsTooLarge bool
 }
 
 // Loss is a range of offsets that were deleted before they were read. ToOffset is the last of them.
@@ -99,8 +104,9 @@ type Reader struct {
 	brokers    map[int32]*brokerState
 	responses  chan *response
 	refreshAt  time.Time // when to request the metadata; zero for never
-	missing    time.Time // since when the topic is missing; zero if it is not
-	toldOpen   bool      // OnOpenTransaction was called
+	absent     absence
+	caughtUpAt time.Time
+	toldOpen   bool // OnOpenTransaction was called
 
 	decoder decoder
 	ctx     context.Context // of the requests
@@ -118,13 +124,29 @@ type partition struct {
 	failingSince time.Time
 	paused       bool      // until the metadata is refreshed
 	blockedSince time.Time // by an open transaction
+
+	// goal is an end of the partition, and goalAt a time at which it had no later one. caughtUpAt is the goalAt of the last goal that next has reached.
+	goal       int64
+	goalAt     time.Time
+	caughtUpAt time.Time
 }
 
 func (p *partition) isDone() bool { return p.next.Offset >= p.end }
 
+// trackEnd is called with the end that the response to a request has shown, after next has moved.
+func (p *partition) trackEnd(end int64, askedAt time.Time) {
+	if p.next.Offset < p.goal {
+		return
+	}
+	p.caughtUpAt = p.goalAt
+	p.goal = end
+	p.goalAt = askedAt
+}
+
 // Read returns a reader for the topic that meta describes. It must be closed.
 func (t *Topic) Read(meta Metadata, options ReadOptions) *Reader {
 	r := &Reader{topic: t, options: options, meta: meta, brokers: make(map[int32]*brokerState), responses: make(chan *response)}
+	r.decoder.memory = t.memory
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	for number, span := range options.Spans {
 		r.partitions = append(r.partitions, &partition{number: int32(number), next: span.From, end: span.End})
@@ -141,19 +163,24 @@ func (r *Reader) Close() {
 	r.topic.endTrouble()
 }
 
-// Next waits for the next pieces. They are valid until the next call, and their bytes may be changed. The error is io.EOF after the
-// last piece. After another error the reader must not be used again.
+// Next returns the next pieces, or none after a response without any. They are valid until the next call, and their bytes may be
+// changed. The error is io.EOF after the last piece. After another error the reader must not be used again.
 func (r *Reader) Next(ctx context.Context) ([]Piece, error) {
-	for r.decoder.isEmpty() {
+	if r.decoder.isEmpty() {
 		if !slices.ContainsFunc(r.partitions, func(p *partition) bool { return !p.isDone() }) {
 			return nil, io.EOF
 		}
+		r.caughtUpAt = slices.MinFunc(r.partitions, func(a, b *partition) int { return a.caughtUpAt.Compare(b.caughtUpAt) }).caughtUpAt
 		if err := r.awaitResponse(ctx); err != nil {
 			return nil, err
 		}
 	}
 	return r.decoder.decodeSome()
 }
+
+// CaughtUpAt returns a time before which the topic has got no record that is still to come, in the last result of Next or later.
+// It is zero until that is known.
+func (r *Reader) CaughtUpAt() time.Time { return r.caughtUpAt }
 
 // awaitResponse handles the next response, or refreshes the metadata if that is due first.
 func (r *Reader) awaitResponse(ctx context.Context) error {
@@ -243,17 +270,16 @@ func (r *Reader) refreshMetadata(ctx context.Context) error {
 		p.paused = false
 	}
 
-	if errors.Is(err, ErrMissing) {
-		return r.checkDeleted()
+	if err := r.absent.judge(r.meta.Identity, meta, err); err != nil {
+		return err
 	}
-	r.missing = time.Time{}
 	switch {
-	case err != nil && isPermanent(err):
+	case errors.Is(err, ErrMissing):
+		return nil
+	case err != nil && r.topic.isPermanent(err):
 		return err
 	case err != nil: // the known leaders may still respond
 		return nil
-	case !meta.Is(r.meta.Identity):
-		return ErrReplaced
 	case meta.Partitions() < r.meta.Partitions(): // from a broker that lags
 		return nil
 	}
@@ -265,24 +291,13 @@ func (r *Reader) refreshMetadata(ctx context.Context) error {
 	return nil
 }
 
-// checkDeleted is called while the topic is missing.
-func (r *Reader) checkDeleted() error {
-	if r.missing.IsZero() {
-		r.missing = time.Now()
-	}
-	if time.Since(r.missing) >= missingMax {
-		return errors.New("it was deleted")
-	}
-	return nil
-}
-
 // handleResponse moves the partitions past the batches of a response, and passes these to the decoder.
 func (r *Reader) handleResponse(ctx context.Context, response *response) error {
 	r.broker(response.node).finishRequest(response)
 	for _, p := range response.asked {
 		p.fetching = false
 	}
-	if response.err != nil && isPermanent(response.err) {
+	if response.err != nil && r.topic.isPermanent(response.err) {
 		return response.err
 	}
 
@@ -304,6 +319,9 @@ func (r *Reader) handleResponse(ctx context.Context, response *response) error {
 			if p.next != before {
 				served[p] = true
 			}
+			if p.err == nil {
+				p.trackEnd(data.LastStableOffset, response.askedAt)
+			}
 		}
 	}
 	r.moveToBack(served)
@@ -313,7 +331,7 @@ func (r *Reader) handleResponse(ctx context.Context, response *response) error {
 // handlePartition handles a partition's part of a response.
 func (r *Reader) handlePartition(p *partition, data *kmsg.FetchResponseTopicPartition) error {
 	if err := kerr.ErrorForCode(data.ErrorCode); err != nil {
-		if isPermanent(err) {
+		if r.topic.isPermanent(err) {
 			return fmt.Errorf("partition %d: %w", p.number, r.topic.explain(err, broker.OperationRead))
 		}
 		r.fail(p, err)

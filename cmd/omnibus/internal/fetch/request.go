@@ -36,6 +36,7 @@ type brokerState struct {
 type response struct {
 	node       int32
 	asked      []*partition
+	askedAt    time.Time
 	partitions map[int32]*kmsg.FetchResponseTopicPartition
 	err        error
 }
@@ -80,7 +81,7 @@ func (r *Reader) startRequest(node int32, partitions []*partition) {
 		if pauses {
 			time.Sleep(caughtUpPause)
 		}
-		result := &response{node: node, asked: partitions}
+		result := &response{node: node, asked: partitions, askedAt: time.Now()}
 		result.partitions, result.err = r.send(node, request)
 		select {
 		case r.responses <- result:

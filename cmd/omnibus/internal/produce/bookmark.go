@@ -11,6 +11,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/envelope"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/follow"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/schema"
 )
@@ -18,60 +19,74 @@ import (
 // bookmarkSource reads files from the position in their bookmark.
 type bookmarkSource struct {
 	*lineSource
-	to *bookmarkSink // it holds the bookmark
-}
-
-func newBookmarkSource(to *bookmarkSink) *bookmarkSource {
-	s := &bookmarkSource{lineSource: newLineSource(to.run), to: to}
-	s.needsWholeFiles = true
-	return s
+	holder *bookmarkSink // it holds the bookmark
 }
 
 func (s *bookmarkSource) open(ctx context.Context) error {
-	if err := s.to.openResume(ctx, &s.config); err != nil {
+	if err := s.restore.open(ctx, &input.Sources{Files: s.holder.files.Files}); err != nil {
+		return err
+	}
+	if err := s.holder.openResume(ctx); err != nil {
 		return cli.UsageError(err)
 	}
-	s.lineReader = s.to.resume.Bookmark
-	if err := s.to.restoreFixedHeaders(); err != nil {
+	s.lineReader = s.holder.resume.Bookmark
+	if err := s.holder.restoreFixedHeaders(); err != nil {
 		return cli.UsageError(err)
 	}
-	if err := s.openDLQ(); err != nil {
-		return cli.UsageError(err)
+	if err := s.ledger.openDLQ(); err != nil {
+		return err
 	}
 
-	s.to.resume.Watch(ctx)
+	s.holder.resume.Watch(ctx)
 	return s.openSchemas(ctx)
 }
 
-func (s *bookmarkSource) finish(summary *Summary) error { return s.to.finishResume(summary) }
+func (s *bookmarkSource) finish(summary *Summary) error { return s.holder.finishResume(summary) }
 
 func (s *bookmarkSource) close() {
-	if s.to.resume != nil {
-		s.to.resume.close()
+	if s.holder.resume != nil {
+		s.holder.resume.close()
 	}
 }
 
 // bookmarkSink sends the records that no earlier run has sent, and saves in a bookmark how far each partition has got.
 type bookmarkSink struct {
 	*producerSink
+	bookmarkConfig
 	resume *resumeState // nil until the source is open
 }
 
-func newBookmarkSink(r *run) *bookmarkSink {
-	b := &bookmarkSink{producerSink: newProducerSink(r)}
+// bookmarkConfig is what a bookmarkSink needs of the flags.
+type bookmarkConfig struct {
+	files follow.Config
+	// inputFlags has the given flags that affect how files become records.
+	inputFlags map[string]string
+	// again and isQuiet are --on-doubt again and --quiet.
+	again, isQuiet bool
+	history        *history
+}
+
+// history is what the runs of one command have met, for the summary of the last one.
+type history struct {
+	doubts  []InDoubtPartition
+	missing []follow.Loss
+}
+
+func newBookmarkSink(s *producerSink, config bookmarkConfig) *bookmarkSink {
+	b := &bookmarkSink{producerSink: s, bookmarkConfig: config}
 	b.waitsForCluster = true
+	b.ledger.writeDeadLetter = b.keepDeadLetter
 	return b
 }
 
 // connect turns off the delivery timeout. Records that timed out in an outage would be left to the next run.
 func (b *bookmarkSink) connect(ctx context.Context) (*connect.Target, error) {
-	b.settings = append(b.settings, connect.Setting{Name: "delivery.timeout.ms", Value: strconv.Itoa(math.MaxInt32), Origin: "--resume"})
-	return b.producerSink.connect(ctx)
+	return b.to.connectForSending(ctx, connect.Setting{Name: "delivery.timeout.ms", Value: strconv.Itoa(math.MaxInt32), Origin: "--resume"})
 }
 
 // open also finds the records that are left to send.
 func (b *bookmarkSink) open(ctx context.Context) error {
-	if err := schema.UseStore(&b.Input, b.resume); err != nil {
+	if err := schema.UseStore(b.files.Input, b.resume); err != nil {
 		return cli.Fatal(err)
 	}
 	if err := b.openProducer(ctx, b.resume.checkpointer); err != nil {
@@ -86,7 +101,7 @@ func (b *bookmarkSink) open(ctx context.Context) error {
 }
 
 func (b *bookmarkSink) start(ctx, reading context.Context) {
-	b.resume.checkpointer.OnStop(b.abort)
+	b.resume.checkpointer.OnStop(b.ledger.abort)
 	b.producerSink.start(ctx, reading)
 }
 
@@ -106,29 +121,29 @@ func (b *bookmarkSink) send(ctx context.Context, record *omnibus.Record) bool {
 		return more
 	}
 	record.Partition = given // the reader may use the record for the next line
-	return !b.Flags.Sync || b.awaitOutcome(ctx)
+	return !b.isSync || b.awaitOutcome(ctx)
 }
 
 // handleUnaccepted takes the place of handleEnqueueError. A record at which the run gives up gets no dead letter, because the next
 // run sends it.
 func (b *bookmarkSink) handleUnaccepted(ctx context.Context, record *omnibus.Record, err error) bool {
 	if !isInvalidRecord(err) {
-		b.giveUpAt(ctx, record, err)
+		b.ledger.giveUpAt(ctx, b.to, record, err)
 		return false
 	}
-	if b.Flags.OnBadInput != onBadFail {
+	if b.ledger.onBadInput != onBadFail {
 		defer b.markRejected(ctx, record, errors.Is(err, omnibus.ErrRecordTooLarge))()
 	}
-	return b.skipInvalid(record, err)
+	return b.ledger.skipInvalid(record, err)
 }
 
-// writeDeadLetter writes a dead letter at once, because the bookmark may pass its line at any time.
-func (b *bookmarkSink) writeDeadLetter(letter *envelope.DeadLetter) {
+// keepDeadLetter writes a dead letter at once, because the bookmark may pass its line at any time.
+func (b *bookmarkSink) keepDeadLetter(letter *envelope.DeadLetter) {
 	place := input.RecordLocation{File: letter.File, Line: letter.Line}
 	if b.resume.deadLettered[place] && b.resume.IsReplayed(letter.Record.Tag) {
 		return // an earlier run wrote it
 	}
-	if err := cmp.Or(b.dlq.Write(letter), b.dlq.Flush()); err != nil {
+	if err := cmp.Or(b.ledger.dlq.Write(letter), b.ledger.dlq.Flush()); err != nil {
 		b.resume.checkpointer.Stop(err)
 	}
 }

@@ -5,6 +5,8 @@ package produce_test
 import (
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -65,4 +67,33 @@ func TestCopy_EachClusterGetsItsOwnIdentityOfAWS(t *testing.T) {
 	settings := mock.WriteFile("target.properties", role)
 	copyBehindLogins(t, only("task/1"), only("producer/aws-msk-iam-auth"),
 		"--from-sasl-mechanism", "AWS_MSK_IAM", "--sasl-mechanism", "AWS_MSK_IAM", "--config", settings)
+}
+
+func TestCopyFollow_LogsInAgainWhenTheSourcesPasswordChanges(t *testing.T) {
+	t.Parallel()
+	p := &copyPair{t: t, from: kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("t", 1)), to: kafkatest.Start(t, kafkatest.Nodes(1)), dir: t.TempDir()}
+	p.writer = clientOf(t, p.from)
+	p.to.CreateTopic("t", 1, nil)
+
+	file := filepath.Join(t.TempDir(), "password")
+	setPassword := func(password string) { must(t, os.WriteFile(file, []byte(password), 0o600)) }
+	source := front.Start(t, p.from.Brokers(), front.Options{Login: func(message []byte) (front.Accepted, error) {
+		if password, _ := os.ReadFile(file); string(message) != "\x00u\x00"+string(password) {
+			return front.Accepted{}, errors.New("wrong password")
+		}
+		return front.Accepted{Principal: "u"}, nil
+	}})
+
+	setPassword("first")
+	p.writeValues(0, "a")
+	wait, interrupt := p.start(p.resume(), "--follow", "--from-brokers", source.Brokers()[0], "--from-set", "security.protocol=SASL_PLAINTEXT",
+		"--from-sasl-mechanism", "PLAIN", "--from-sasl-username", "u", "--from-sasl-password-command", "cat "+file)
+	awaitValues(t, p.to, "t", 1)
+
+	setPassword("second")
+	p.from.DisconnectAll(0)
+	p.writeValues(0, "b")
+	awaitValues(t, p.to, "t", 2)
+	interrupt()
+	checkCopy(t, wait(), cli.ExitOK)
 }

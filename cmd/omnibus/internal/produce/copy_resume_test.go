@@ -81,7 +81,7 @@ func TestCopyResume_KeepsAPositionThatHasPassedNoRecord(t *testing.T) {
 	p := newCopyPair(t, 1, nil)
 	fromNow := []string{p.resume(), "--since", "0s"}
 	p.copy(cli.ExitOK, fromNow, "0 of 0")
-	p.write(&kgo.Record{Value: []byte("a"), Timestamp: time.Now().Add(-time.Minute)})
+	p.write(&kgo.Record{Value: []byte("a"), Timestamp: time.Now().Add(time.Millisecond)})
 	p.copy(cli.ExitOK, fromNow, "1 of 1")
 
 	p.writeValues(0, "lost")
@@ -97,8 +97,8 @@ func TestCopyResume_ARecreatedSourceIsInDoubt(t *testing.T) {
 	p.copy(cli.ExitOK, resume)
 
 	p.recreate(p.from)
-	p.write(&kgo.Record{Value: []byte("b"), Timestamp: time.Now().Add(-2 * time.Hour)})
-	p.writeValues(0, "c")
+	p.write(&kgo.Record{Value: []byte("before the window"), Timestamp: time.Now().Add(-2 * time.Hour)})
+	p.writeValues(0, "b", "c")
 	p.copy(cli.ExitFatal, resume, "source t on", "in doubt", "--on-doubt again")
 	p.copy(cli.ExitOK, append(resume, "--on-doubt", "again"))
 	p.copy(cli.ExitOK, resume, "0 of 0")

@@ -16,6 +16,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/clitest"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/produce"
+	"github.com/omnibus-kafka/omnibus/internal/partitioner"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
@@ -99,8 +100,8 @@ type copyResult struct {
 	clitest.Result
 	summary struct {
 		produce.CopySummary
-		Read, Skipped, Valid uint64
-		Created              []string `json:"created_topics"`
+		Read, Skipped, Valid, Rejected uint64
+		Created                        []string `json:"created_topics"`
 	}
 }
 
@@ -168,6 +169,25 @@ func inBothModes(t *testing.T, partitions int, settings map[string]string, test 
 		p := newCopyPair(t, partitions, settings)
 		test(t, p, []string{p.resume()})
 	})
+}
+
+// hashedRecord returns a record in the partition that a producer's rule gives its key.
+func hashedRecord(rule partitioner.Scheme, partitions int32, key, value string) *kgo.Record {
+	partition, _ := rule.Partition([]byte(key), partitions)
+	return &kgo.Record{Partition: partition, Key: []byte(key), Value: []byte(value)}
+}
+
+// settingsOf returns the effective settings of the topic "t".
+func settingsOf(t *testing.T, c *kafkatest.Cluster) map[string]string {
+	t.Helper()
+	described, err := kadm.NewClient(clientOf(t, c)).DescribeTopicConfigs(t.Context(), "t")
+	must(t, err)
+
+	settings := make(map[string]string)
+	for _, config := range described[0].Configs {
+		settings[config.Key] = config.MaybeValue()
+	}
+	return settings
 }
 
 func numbered(prefix string, count, size int) (values []string) {

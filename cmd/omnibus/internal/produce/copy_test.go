@@ -16,6 +16,7 @@ import (
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/clitest"
+	"github.com/omnibus-kafka/omnibus/internal/partitioner"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
@@ -103,7 +104,7 @@ func TestCopy_GoesByKeyIfThePartitionsDiffer(t *testing.T) {
 		p.to.CreateTopic("t", 5, nil)
 		var records []*kgo.Record
 		for i := range 1000 {
-			records = append(records, &kgo.Record{Partition: int32(i % 2), Key: fmt.Append(nil, i%20), Value: fmt.Appendf(nil, "%04d", i)})
+			records = append(records, hashedRecord(partitioner.SchemeJava, 2, fmt.Sprint(i%20), fmt.Sprintf("%04d", i)))
 		}
 		p.write(records...)
 
@@ -133,6 +134,7 @@ func TestCopy_SinceAndUntil(t *testing.T) {
 
 func TestCopy_StopsBeforeRecordsThatTheTargetWouldDelete(t *testing.T) {
 	inBothModes(t, 1, map[string]string{"retention.ms": "-1"}, func(t *testing.T, p *copyPair, mode []string) {
+		p.to.CreateTopic("t", 1, nil)
 		p.write(&kgo.Record{Value: []byte("old"), Timestamp: time.Now().AddDate(0, 0, -30)})
 		p.writeValues(0, "new")
 		p.copy(cli.ExitUsage, mode, "delete them at once", "--renew-timestamps")
@@ -165,7 +167,7 @@ func TestCopy_ARecordThatIsTooLargeIsBadInput(t *testing.T) {
 		p.wantValues("a")
 
 		dlq := filepath.Join(t.TempDir(), "dlq")
-		r := p.copy(cli.ExitBadInput, append(mode, "--on-bad-input", "dlq", "--dlq", dlq))
+		r := p.copy(cli.ExitBadInput, append(mode, "--append", "--on-bad-input", "dlq", "--dlq", dlq))
 		if got := journaledValues(p.to, "t"); r.summary.Skipped != 1 || got[len(got)-1] != "b" {
 			t.Errorf("%+v, values %q", r.summary, got)
 		}
@@ -244,6 +246,7 @@ func TestCopy_RejectsMistakes(t *testing.T) {
 		"a b --on-doubt again":             "--on-doubt requires --resume",
 		"a b --resume --follow --until 1h": "--follow and --until",
 		"a b --since 1h --until 2h":        "not before --until",
+		"a b --ordered-timestamps":         "requires --until",
 		"a b --since yesterday":            "an age such as",
 		"a --resume state":                 "write --resume=state",
 		"a b --resume=d -o %o":             "cannot contain",
@@ -271,7 +274,7 @@ func TestCopy_GivesUpASourceThatStaysAway(t *testing.T) {
 	p := newCopyPair(t, 1, nil)
 	p.writeValues(0, "a")
 	p.from.Fail(kmsg.Fetch, kerr.NotLeaderForPartition.Code, 1000)
-	p.copy(cli.ExitFatal, []string{"--from-set", "max.block.ms=200"}, "gave up: source t on", "NOT_LEADER")
+	p.copy(cli.ExitFatal, []string{"--from-set", "max.block.ms=200"}, "source t on", "NOT_LEADER")
 }
 
 func TestCopy_NamesAMissingPermission(t *testing.T) {

@@ -8,10 +8,16 @@
 //	--journal            streamSource    journalSink
 //	--dry-run            streamSource    checkSink
 //	--resume             bookmarkSource  bookmarkSink
-//	--resume of folders  folderSource    journalSink
+//	--resume of folders  folderSource    positionSink
 //	copy                 topicSource     producerSink
-//	copy --resume        topicSource     copySink
+//	copy --resume        topicSource     positionSink
 //	copy --dry-run       topicSource     checkSink
+//
+// Sources and sinks do not know the run. They share only these parts of it:
+//
+//	destination  the cluster and the topic
+//	ledger       what became of each record that was read, and whether the reading goes on
+//	display      progress, the lines of -o, and what a service shows
 //
 // Start with modes.go, run.go, source.go and sink.go. All runs have one Summary, and one table of exit codes in summary.go.
 //

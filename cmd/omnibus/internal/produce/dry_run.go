@@ -13,7 +13,9 @@ import (
 // checkSink is the sink of --dry-run. It checks each record, and prints each piece of bad input. It writes no bookmark, journal or
 // dead letter.
 type checkSink struct {
-	baseSink
+	to      *destination
+	ledger  *ledger
+	display *display
 	// needsCluster is set if the source asks the brokers about the topic.
 	needsCluster bool
 
@@ -22,25 +24,17 @@ type checkSink struct {
 	ended string // the file whose remaining rows are all bad for a reason that was printed
 }
 
-func newCheckSink(r *run) *checkSink {
-	r.Flags.OnBadInput = onBadSkip
-	r.Flags.DLQ = ""
-	r.Repeat = 1
-	return &checkSink{baseSink: baseSink{r}}
-}
-
-func (r *run) openSchemasForDryRun(ctx context.Context) error {
-	if !r.Schema.HasSchema() {
-		return nil
-	}
-	return r.Schema.OpenForDryRun(ctx, r.factory, &r.Connect, r.Topic, &r.Input)
+func newCheckSink(to *destination, l *ledger, d *display) *checkSink {
+	c := &checkSink{to: to, ledger: l, display: d}
+	l.printBadInput = c.printBadInput
+	return c
 }
 
 func (c *checkSink) connect(ctx context.Context) (*connect.Target, error) {
 	if c.needsCluster {
-		return c.Connect.OpenForProduce(ctx, c.factory, c.settings...)
+		return c.to.connectForSending(ctx)
 	}
-	config, err := c.Connect.ProducerConfig(c.factory, c.settings...)
+	config, err := c.to.flags.ProducerConfig(c.to.factory, c.to.settings...)
 	if err != nil {
 		return nil, cli.UsageError(err)
 	}
@@ -48,15 +42,16 @@ func (c *checkSink) connect(ctx context.Context) (*connect.Target, error) {
 }
 
 func (c *checkSink) open(context.Context) error {
-	c.sizes = newSizeCheck(c.config)
+	c.sizes = newSizeCheck(c.to.config)
 	return nil
 }
 
 func (*checkSink) start(_, _ context.Context) {}
+func (*checkSink) close(int)                  {}
 
 func (c *checkSink) send(_ context.Context, record *omnibus.Record) bool {
 	if err := c.sizes.check(record); err != nil {
-		return c.skipInvalid(record, err)
+		return c.ledger.skipInvalid(record, err)
 	}
 	c.valid++
 	return true
@@ -70,10 +65,10 @@ func (c *checkSink) printBadInput(err error) {
 		}
 		c.ended = bad.Origin.File
 	}
-	c.errors.printLine(err.Error())
+	c.ledger.errors.printLine(err.Error())
 }
 
-func (c *checkSink) drain(context.Context) { c.printNewWarnings() }
+func (c *checkSink) drain(context.Context) { c.display.printNewWarnings() }
 
 func (c *checkSink) summarize(_ context.Context, s *Summary) {
 	s.Accepted = c.valid

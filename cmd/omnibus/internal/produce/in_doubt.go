@@ -63,17 +63,17 @@ const noProducerIDAdvice = "send without --resume, which repeats the records tha
 
 // resolveInDoubtPartitions returns nil if the partitions in doubt are to continue at their saved positions: --on-doubt again.
 func (b *bookmarkSink) resolveInDoubtPartitions(err *checkpoint.InDoubtError) error {
-	doubts := inDoubtPartitionsOf(err, b.source.LocationOf)
+	doubts := inDoubtPartitionsOf(err, b.ledger.locationOf)
 	text := cmp.Or(formatInDoubtPartitions(doubts), err.Error()) // on another cluster, no partition need be in doubt
 	lacksProducerID := func(d checkpoint.InDoubtPartition) bool { return errors.Is(d.Err, idempotence.ErrNoProducerID) }
-	if !b.resendsInDoubt() && slices.ContainsFunc(err.Partitions, lacksProducerID) {
+	if !b.again && slices.ContainsFunc(err.Partitions, lacksProducerID) {
 		return fmt.Errorf("%w; %s; if the log was truncated instead, --on-doubt again continues", idempotence.ErrNoProducerID, noProducerIDAdvice)
 	}
-	if !b.resendsInDoubt() {
+	if !b.again {
 		return fmt.Errorf("%s; --on-doubt again sends them from that point, which may duplicate some records; %s", text, resendLimitText)
 	}
-	fmt.Fprintf(b.factory.IO.Err, "omnibus: %s; sending them from that point; %s\n", text, resendLimitText)
-	b.doubts = append(b.doubts, doubts...)
+	fmt.Fprintf(b.to.factory.IO.Err, "omnibus: %s; sending them from that point; %s\n", text, resendLimitText)
+	b.history.doubts = append(b.history.doubts, doubts...)
 	return nil
 }
 
@@ -85,27 +85,27 @@ const guessedRuleHint = "the bookmark is from an older omnibus, which did not sa
 // sent from there on, otherwise the run ends.
 func (b *bookmarkSink) resendLineInDoubt(doubt *checkpoint.InDoubtError) bool {
 	r := b.resume
-	doubts := inDoubtPartitionsOf(doubt, b.source.LocationOf)
-	if b.resendsInDoubt() {
-		fmt.Fprintf(b.factory.IO.Err, "omnibus: %s: sending these records\n", formatInDoubtPartitions(doubts))
-		b.doubts = append(b.doubts, doubts...)
+	doubts := inDoubtPartitionsOf(doubt, b.ledger.locationOf)
+	if b.again {
+		fmt.Fprintf(b.to.factory.IO.Err, "omnibus: %s: sending these records\n", formatInDoubtPartitions(doubts))
+		b.history.doubts = append(b.history.doubts, doubts...)
 		return true
 	}
 	text := formatInDoubtPartitions(doubts)
 	if r.ruleGuessed && errors.Is(doubt, checkpoint.ErrDiffers) {
 		text = guessedRuleHint + text
-		if b.tally.lastTag != 0 {
-			text += fmt.Sprintf("; if they were changed, lines from %s on may be missing or duplicated", b.source.LocationOf(r.cursor.StartPosition()))
+		if b.ledger.lastTag != 0 {
+			text += fmt.Sprintf("; if they were changed, lines from %s on may be missing or duplicated", b.ledger.locationOf(r.cursor.StartPosition()))
 		}
 	}
 	r.checkpointer.Stop(fmt.Errorf("%s; --on-doubt again sends these records, which may duplicate some of them", text))
 	return false
 }
 
-// needsAnotherRun reports whether another run must follow one that ended with err.
-func (w *options) needsAnotherRun(err error) bool {
+// needsAnotherRun reports whether another run must follow one that ended with err. again is --on-doubt again.
+func needsAnotherRun(err error, again bool) bool {
 	inDoubt := errors.Is(err, idempotence.ErrRecreated) || errors.Is(err, checkpoint.ErrClusterChanged)
-	return w.Resume != "" && (errors.Is(err, idempotence.ErrLateRequests) || w.resendsInDoubt() && inDoubt)
+	return errors.Is(err, idempotence.ErrLateRequests) || (again && inDoubt)
 }
 
 // formatResent is the summary's text about partitions that were in doubt.

@@ -30,7 +30,7 @@ type monitor struct {
 
 func (s *producerSink) startMonitor(ctx context.Context) *monitor {
 	w := &monitor{sink: s, stop: make(chan struct{}), ended: make(chan struct{}), ackedAt: time.Now()}
-	w.stopProgress = s.showProgress(func() (progress, bool) { return s.progress(), w.anyBrokerResponded() })
+	w.stopProgress = s.display.showProgress(func() (progress, bool) { return progressOf(s.producer, &s.outcomes), w.anyBrokerResponded() })
 	go w.run(ctx)
 	return w
 }
@@ -44,7 +44,7 @@ func (w *monitor) shutdown() {
 }
 
 func (w *monitor) run(ctx context.Context) {
-	defer w.sink.factory.Recover()
+	defer w.sink.to.factory.Recover()
 	defer close(w.ended)
 	ticker := time.NewTicker(monitorInterval)
 	defer ticker.Stop()
@@ -59,8 +59,8 @@ func (w *monitor) run(ctx context.Context) {
 		case <-missing:
 			w.checkTopicCreation(ctx)
 		case <-silent:
-			if !w.anyBrokerResponded() && w.sink.service == nil { // a service logs the outage
-				w.sink.errors.printLine(w.sink.startupLog.text(w.sink.cluster))
+			if !w.anyBrokerResponded() && w.sink.display.service == nil { // a service logs the outage
+				w.sink.ledger.errors.printLine(w.sink.startupLog.text(w.sink.to.cluster))
 			}
 		case <-reading:
 			w.printAbortCause(ctx)
@@ -85,18 +85,19 @@ func (w *monitor) anyBrokerResponded() bool {
 // checkTopicCreation gives up the run if no record was accepted yet, and the brokers refuse to create the missing topic. The
 // producer alone would wait for up to max.block.ms.
 func (w *monitor) checkTopicCreation(ctx context.Context) {
-	if w.sink.Topic == "" || w.sink.producer.Stats().Accepted > 0 {
+	if w.sink.to.topic == "" || w.sink.producer.Stats().Accepted > 0 {
 		return
 	}
-	if why := w.sink.diagnoseTopic(ctx, admin.ExplainCreationFailure, w.sink.Topic); why != nil {
-		w.sink.abort(why)
+	if why := w.sink.to.diagnoseTopic(ctx, admin.ExplainCreationFailure, w.sink.to.topic); why != nil {
+		w.sink.ledger.abort(why)
 	}
 }
 
 // printAbortCause prints why the reading has ended, if the run was given up.
 func (w *monitor) printAbortCause(ctx context.Context) {
-	if wasAborted(ctx) && w.sink.checkpoints.Err() == nil { // a stop of the checkpoints is printed when the run ends
-		w.sink.errors.printLine("gave up: " + context.Cause(ctx).Error())
+	isPrintedAtEnd := w.sink.checkpoints.Err() != nil || wasGivenUp(ctx)
+	if wasAborted(ctx) && !isPrintedAtEnd {
+		w.sink.ledger.errors.printLine("gave up: " + context.Cause(ctx).Error())
 	}
 }
 
@@ -108,17 +109,17 @@ func (w *monitor) abortIfStalled() {
 	case now.acked != w.acked:
 		w.acked, w.ackedAt, w.timeouts = now.acked, time.Now(), now.timeouts
 	case now.timeouts > w.timeouts && silence >= w.sink.stallTimeout:
-		w.sink.abort(fmt.Errorf("no record was acknowledged for %s (delivery.timeout.ms is %s)", cli.FormatDuration(silence.Round(time.Second)), cli.FormatDuration(w.sink.stallTimeout)))
+		w.sink.ledger.abort(fmt.Errorf("no record was acknowledged for %s (delivery.timeout.ms is %s)", cli.FormatDuration(silence.Round(time.Second)), cli.FormatDuration(w.sink.stallTimeout)))
 	}
 }
 
 // flushOutput prints new notes on the input, while the user can still stop the run, and writes the buffered output. It reports a
 // write error only once.
 func (w *monitor) flushOutput() {
-	w.sink.printNewWarnings()
-	for _, flush := range []func() error{w.sink.acks.flush, w.sink.dlq.Flush} {
+	w.sink.display.printNewWarnings()
+	for _, flush := range []func() error{w.sink.display.acks.flush, w.sink.ledger.dlq.Flush} {
 		if err := flush(); err != nil {
-			w.sink.errors.printLine(err.Error())
+			w.sink.ledger.errors.printLine(err.Error())
 		}
 	}
 }

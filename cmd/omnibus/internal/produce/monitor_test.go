@@ -14,10 +14,10 @@ func TestWhyAJobWasGivenUpIsToldThoughItEndsAtOnce(t *testing.T) {
 	for range 50 {
 		var said bytes.Buffer
 		j := idle(&said)
-		j.factory = &cli.Factory{IO: &cli.IO{}}
+		j.run.factory = &cli.Factory{IO: &cli.IO{}}
 		reading, giveUp := context.WithCancelCause(t.Context())
 		giveUp(errors.New("no such topic"))
-		w := &monitor{sink: j, stop: make(chan struct{}), ended: make(chan struct{})}
+		w := &monitor{sink: j.producerSink, stop: make(chan struct{}), ended: make(chan struct{})}
 		close(w.stop)
 		w.run(reading)
 		if said.String() != "omnibus: gave up: no such topic\n" {

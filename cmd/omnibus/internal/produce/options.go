@@ -7,7 +7,6 @@ import (
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/follow"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/observe"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/schema"
@@ -36,6 +35,8 @@ type options struct {
 	Log service.LogFlags
 	// Repeat is how many times the files are sent.
 	Repeat uint64
+	// RenewTimestamps is --renew-timestamps. renewsGiven is set if that was given, perhaps as false.
+	RenewTimestamps, renewsGiven bool
 	// DryRun is --dry-run: make the records, but send none.
 	DryRun bool
 	// Resume is --resume: the path of the bookmark, or defaultBookmarkPath for the default path. Empty means that the flag was not
@@ -64,11 +65,10 @@ type options struct {
 	// inputFlags has the given flags that affect how files become records.
 	inputFlags map[string]string
 
-	service  *service.Service   // nil unless the command runs as one
-	observer *observe.Server    // nil unless Observe has an address
-	doubts   []InDoubtPartition // settled in all runs
-	missing  []follow.Loss      // lost logs of all runs
-	created  cluster.Creations  // topics that the runs have created
+	service  *service.Service // nil unless the command runs as one
+	observer *observe.Server  // nil unless Observe has an address
+	history  history
+	created  cluster.Creations // topics that the runs have created
 }
 
 // runAll connects to the cluster, sends every record, waits for all outcomes and prints the summary. The error carries the
@@ -85,7 +85,7 @@ func (w *options) runAll(ctx context.Context, f *cli.Factory) error {
 		if errors.Is(err, cli.ErrInterrupted) { // before there was anything for a summary
 			return cli.Exit(cli.ExitCodeIf(!w.runsUntilSignal(), cli.ExitInterrupted)) // a signal is the normal end of a followed input
 		}
-		if !w.needsAnotherRun(err) {
+		if w.Resume == "" || !needsAnotherRun(err, w.resendsInDoubt()) {
 			return err
 		}
 		fmt.Fprintf(f.IO.Err, "omnibus: %v: continuing from the current state of the log\n", err)

@@ -1,6 +1,7 @@
 package produce
 
 import (
+	"io"
 	"log/slog"
 	"strings"
 	"testing"
@@ -15,7 +16,8 @@ func TestABatchThatHasWaitedBeyondTheRetentionIsReportedOnce(t *testing.T) {
 	c := kafkatest.Start(t, kafkatest.Nodes(1))
 	c.CreateTopic("hourly", 1, map[string]string{"retention.ms": "3600000"})
 	var log strings.Builder
-	j := newProducerSink(&run{options: &options{}, config: omnibus.Config{Brokers: c.Brokers(), Logger: slog.New(slog.NewTextHandler(&log, nil))}})
+	j := idle(io.Discard)
+	j.to.config = omnibus.Config{Brokers: c.Brokers(), Logger: slog.New(slog.NewTextHandler(&log, nil))}
 	for _, age := range []time.Duration{30 * time.Minute, 2 * time.Hour, 2 * time.Hour} {
 		stop := j.checkDelays()
 		j.delays.Add("hourly", age)

@@ -15,18 +15,27 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
 )
 
-// idle returns the sink of a run without any input.
-func idle(stderr io.Writer) *producerSink {
-	r := &run{options: &options{}, factory: &cli.Factory{IO: &cli.IO{}}, errors: &errorPrinter{out: stderr, origin: inFile("here")}}
-	s := newProducerSink(r)
-	r.sendStream(s)
-	readFrom(s, new(input.Reader))
-	return s
+// idleRun is a run without any input, and its sink.
+type idleRun struct {
+	*producerSink
+	run *run
 }
 
-// readFrom gives the run of idle its input.
-func readFrom(s *producerSink, reader *input.Reader) *streamSource {
-	source := s.source.(*streamSource)
+func idle(stderr io.Writer) idleRun {
+	w := &options{Flags: Flags{OnBadInput: onBadFail, Summary: summaryText}}
+	b, _ := newBuilder(w, &cli.Factory{IO: &cli.IO{Err: stderr}})
+	b.ledger.errors.origin = inFile("here")
+
+	j := idleRun{producerSink: b.newProducerSink()}
+	j.run = b.sendStream(j.producerSink)
+	readFrom(j, new(input.Reader))
+	return j
+}
+
+// readFrom gives an idle run its input.
+func readFrom(j idleRun, reader *input.Reader) *streamSource {
+	source := j.run.source.(*streamSource)
+	source.topic = j.to.topic
 	source.use(reader)
 	return source
 }
@@ -42,7 +51,7 @@ func transferAll(t *testing.T, r *run) *Summary {
 }
 
 // ackOne counts one acknowledged record.
-func ackOne(j *producerSink) { j.outcomes.addBatch(omnibus.BatchOutcome{Topic: "orders", Records: 1}) }
+func ackOne(j idleRun) { j.outcomes.addBatch(omnibus.BatchOutcome{Topic: "orders", Records: 1}) }
 
 func TestABatchCountsLikeItsRecords(t *testing.T) {
 	j := idle(&bytes.Buffer{})
@@ -93,10 +102,10 @@ func TestAFailureThatAllRecordsWouldShareStopsTheReading(t *testing.T) {
 		{omnibus.ErrDeliveryTimeout, "orders", false},
 	} {
 		j := idle(&bytes.Buffer{})
-		j.Topic = test.topic
+		j.to.topic = test.topic
 		reading, giveUp := context.WithCancelCause(t.Context())
 		defer giveUp(nil)
-		j.abort = giveUp
+		j.ledger.abort = giveUp
 		j.onFailure(&omnibus.RecordError{Err: test.err})
 		if stopped := reading.Err() != nil; stopped != test.stop {
 			t.Errorf("%v: stopped %v, want %v", test.err, stopped, test.stop)

@@ -16,10 +16,10 @@ func (f *folderSource) checkPathKey(config *omnibus.Config) (wait func(), err er
 	var once sync.Once
 	var checking sync.WaitGroup
 	switch {
-	case !f.Folder.pathKey:
+	case !f.config.PathKey:
 	case config.IgnoreKeys:
 		return nil, errors.New("partitioner.ignore.keys is true: want false with --path-key, so that a file's lines stay in order")
-	case f.Input.Format != "raw": // one record for each file suits a compacted topic
+	case f.config.Input.Format != "raw": // one record for each file suits a compacted topic
 		config.Trace = &omnibus.Trace{BatchDone: func(b omnibus.BatchOutcome) {
 			if b.Err == nil {
 				once.Do(func() { checking.Go(f.warnOfCompaction) })
@@ -30,9 +30,9 @@ func (f *folderSource) checkPathKey(config *omnibus.Config) (wait func(), err er
 }
 
 func (f *folderSource) warnOfCompaction() {
-	defer f.factory.Recover()
-	if policy := describeTopicConfig(context.Background(), f.config, f.Topic)["cleanup.policy"]; strings.Contains(policy, "compact") {
-		f.errors.printLine(fmt.Sprintf("topic %s has cleanup.policy=%s, so with --path-key the brokers will keep only the last line of each file: "+
-			"use another topic, or --key with --path-header", f.Topic, policy))
+	defer f.to.factory.Recover()
+	if policy := describeTopicConfig(context.Background(), f.to.config, f.to.topic)["cleanup.policy"]; strings.Contains(policy, "compact") {
+		f.ledger.errors.printLine(fmt.Sprintf("topic %s has cleanup.policy=%s, so with --path-key the brokers will keep only the last line of each file: "+
+			"use another topic, or --key with --path-header", f.to.topic, policy))
 	}
 }

@@ -68,6 +68,7 @@ func (w *options) addTo(flags *pflag.FlagSet) {
 	w.Input.AddTo(flags)
 	w.Schema.AddTo(flags)
 	flags.Uint64Var(&w.Repeat, "repeat", 1, "send the files this many `times`")
+	flags.BoolVar(&w.RenewTimestamps, "renew-timestamps", false, "with --format envelope: give each record the current time instead of its timestamp")
 	flags.BoolVar(&w.DryRun, "dry-run", false, "read and encode all of the input and list its bad lines, but send, register and store nothing")
 	flags.StringVar(&w.Resume, "resume", "", "continue where the last run ended, exactly once and even after kill -9; `FILE` stores the position (default: next to the first input)")
 	w.makeResumeOptional(flags, defaultBookmarkPath)
@@ -172,6 +173,8 @@ func (w *options) parseArgs(args []string, flags *pflag.FlagSet) error {
 	}
 	m.AddIf(w.Olddir != "" && !w.Follow && !w.inFolder, "--olddir requires --follow, or --resume with a folder or a pattern in quotes")
 	m.AddIf(w.DryRun && (w.Follow || w.inFolder), "--dry-run reads files once and keeps no state: name the files, without --resume, --follow and the flags for folders")
+	w.renewsGiven = given("renew-timestamps")
+	m.AddIf(w.renewsGiven && w.Input.Format != "envelope", "--renew-timestamps requires --format envelope")
 	m.AddIf(w.ExitAtEnd && !w.Follow, "--exit-at-end requires --follow")
 	if w.Schema.Value != "" {
 		w.Input.EnableValueSchema()

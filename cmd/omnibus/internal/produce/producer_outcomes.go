@@ -31,19 +31,19 @@ func (s *producerSink) onFailure(err *omnibus.RecordError) {
 		return // the record is left to the next run
 	}
 	if s.isFatal(err) {
-		s.abort(fmt.Errorf("all further records would fail the same way: %w", err.Err))
+		s.ledger.abort(fmt.Errorf("all further records would fail the same way: %w", err.Err))
 	}
 	if !errors.Is(err, omnibus.ErrTransactionAborted) { // the cause was another record or the end of the input
-		s.errors.printRecordError(err)
+		s.ledger.errors.printRecordError(err)
 	}
-	if s.dlq != nil {
+	if s.ledger.dlq != nil {
 		record, ok := err.Record()
 		record.Topic, record.Tag = err.Topic, err.Tag
-		letter := s.newDeadLetter(&record, s.errors.words.Rewrite(err.Err.Error()), errorClassOf(err))
+		letter := s.ledger.newDeadLetter(&record, s.ledger.errors.words.Rewrite(err.Err.Error()), errorClassOf(err))
 		letter.Raw = !ok // without its bytes, the record must not look like a tombstone
 		letter.AutoTimestamp = err.Opaque != givenTimestamp{}
 		letter.Attempts, letter.InDoubt = err.Attempts, !err.NotWritten()
-		s.sink.writeDeadLetter(letter)
+		s.ledger.writeDeadLetter(letter)
 	}
 	s.checkpoints.MarkDeadLettered(err.Tag)
 }
@@ -51,7 +51,7 @@ func (s *producerSink) onFailure(err *omnibus.RecordError) {
 // isFatal reports whether every further record would fail for the same reason. If each record names its own topic, a topic
 // without write permission does not affect the others.
 func (s *producerSink) isFatal(err error) bool {
-	onlyTopicDenied := s.Topic != "" && errors.Is(err, kerr.TopicAuthorizationFailed)
+	onlyTopicDenied := s.to.topic != "" && errors.Is(err, kerr.TopicAuthorizationFailed)
 	return onlyTopicDenied || errors.Is(err, kerr.ClusterAuthorizationFailed) || errors.Is(err, omnibus.ErrHalted)
 }
 
@@ -70,13 +70,18 @@ func (s *producerSink) drain(ctx context.Context) {
 
 // flushAndClose waits for all outcomes and closes the producer. After a signal it waits only for a limited time.
 func (s *producerSink) flushAndClose(ctx context.Context) {
-	accepted := s.recordsAccepted()
+	accepted := s.ledger.recordsAccepted()
 	if err := s.flush(ctx); err == nil && s.outcomes.await(ctx, accepted) {
 		s.producer.Close()
 		return
 	}
+	if wasGivenUp(ctx) {
+		s.closeProducer(ctx, accepted)
+		return
+	}
+
 	hurry := time.AfterFunc(interruptHintDelay, func() {
-		s.errors.printLine(fmt.Sprintf("interrupted: waiting up to %s for the records already read; interrupt again to exit immediately, "+
+		s.ledger.errors.printLine(fmt.Sprintf("interrupted: waiting up to %s for the records already read; interrupt again to exit immediately, "+
 			"without a summary and without dead letters for records in flight", cli.FormatDuration(cli.DrainTimeout)))
 	})
 	defer hurry.Stop()
@@ -120,7 +125,7 @@ func (s *producerSink) summarize(ctx context.Context, summary *Summary) {
 	}
 	for i := range summary.Partitions {
 		summary.Acked += summary.Partitions[i].Acked
-		if s.Topic != "" {
+		if s.to.topic != "" {
 			summary.Partitions[i].Topic = ""
 		}
 	}

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/admin"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
 	"github.com/omnibus-kafka/omnibus/internal/broker"
@@ -17,6 +16,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/pipeline"
 	"github.com/omnibus-kafka/omnibus/internal/resumable"
 	"github.com/omnibus-kafka/omnibus/internal/retention"
+	"github.com/omnibus-kafka/omnibus/internal/timestamp"
 )
 
 // interruptHintDelay is the delay after an interrupt before a message says how long the rest may take, and how to exit at once.
@@ -29,7 +29,14 @@ const memoryOverhead = 30 << 20
 
 // producerSink sends records from memory.
 type producerSink struct {
-	baseSink
+	to      *destination
+	ledger  *ledger
+	display *display
+	limiter *rateLimiter // nil without --rate
+	isSync  bool
+	// followsInput is set if the input grows, so that its size says nothing about the rate.
+	followsInput bool
+
 	producer *omnibus.Producer
 	outcomes outcomeCounter
 	monitor  *monitor
@@ -66,56 +73,57 @@ func (noCheckpoints) Err() error                          { return nil }
 func (noCheckpoints) WaitConfirmed(context.Context) error { return nil }
 func (noCheckpoints) MarkDeadLettered(uint64)             {}
 
-func newProducerSink(r *run) *producerSink {
-	s := &producerSink{baseSink: baseSink{r}, checkpoints: noCheckpoints{}, retentions: make(map[string]*retentionCheck)}
+func newProducerSink(to *destination, l *ledger, d *display, limiter *rateLimiter, isSync bool) *producerSink {
+	s := &producerSink{
+		to: to, ledger: l, display: d, limiter: limiter, isSync: isSync, checkpoints: noCheckpoints{}, retentions: make(map[string]*retentionCheck),
+	}
 	s.outcomes.mu.partitions = make(map[broker.TopicPartition]*PartitionSummary)
-	s.isPlain = r.acks == nil && r.limiter == nil && !r.Flags.Sync
-	if r.acks != nil {
+	s.isPlain = d.acks == nil && limiter == nil && !isSync
+	if d.acks != nil {
 		s.callback = func(ack omnibus.Ack, err error) { s.printAck(&ack, nil, err) }
 	}
 	return s
 }
 
 func (s *producerSink) connect(ctx context.Context) (*connect.Target, error) {
-	return s.Connect.OpenForProduce(ctx, s.factory, s.settings...)
+	return s.to.connectForSending(ctx)
 }
 
 func (s *producerSink) open(ctx context.Context) error { return s.openProducer(ctx, nil) }
 
+func (*producerSink) close(int) {}
+
 // openProducer opens the producer. checkpointer may be nil. The error carries the exit code.
 func (s *producerSink) openProducer(ctx context.Context, checkpointer *checkpoint.Checkpointer) (err error) {
 	s.limitMemory()
-	s.outcomes.sentOnly = s.config.Acks == omnibus.AcksNone
-	s.stallTimeout = time.Duration(admin.IntSetting(s.config, "delivery.timeout.ms")) * time.Millisecond
+	s.outcomes.sentOnly = s.to.config.Acks == omnibus.AcksNone
+	s.stallTimeout = time.Duration(s.to.setting("delivery.timeout.ms")) * time.Millisecond
 
-	s.startupLog = &startupLogFilter{Handler: s.config.Logger.Handler()}
-	s.config.Logger = slog.New(s.startupLog)
-	s.config.OnFailure = s.onFailure
-	s.config.Trace = &omnibus.Trace{DataLost: s.service.OnDataLost, BatchDone: s.onBatchDone}
-	if _, total := s.source.Progress(); total >= bulkBytes && !s.Follow && s.limiter == nil {
-		tuneForLargeFiles(&s.config)
+	s.startupLog = &startupLogFilter{Handler: s.to.config.Logger.Handler()}
+	s.to.config.Logger = slog.New(s.startupLog)
+	s.to.config.OnFailure = s.onFailure
+	s.to.config.Trace = &omnibus.Trace{DataLost: s.display.service.OnDataLost, BatchDone: s.onBatchDone}
+	if _, total := s.ledger.input.Progress(); total >= bulkBytes && !s.followsInput && s.limiter == nil {
+		tuneForLargeFiles(&s.to.config)
 	}
-	if s.Topic != "" {
-		s.config.Topics = map[string]omnibus.TopicConfig{s.Topic: {}} // checks the topic and fetches its metadata first
+	if s.to.topic != "" {
+		s.to.config.Topics = map[string]omnibus.TopicConfig{s.to.topic: {}} // checks the topic and fetches its metadata first
 	}
 
-	s.producer, err = resumable.Open(pipeline.WithoutHolding(pipeline.WithWaitingInput(ctx)), s.config, checkpointer)
+	s.producer, err = resumable.Open(pipeline.WithoutHolding(pipeline.WithWaitingInput(ctx)), s.to.config, checkpointer)
 	if err != nil {
 		return cli.UsageError(err)
 	}
-	s.watch(s.producer, func() int64 { return s.producer.Stats().NotWritten }, func() error { return nil })
+	s.display.watch(s.producer, func() int64 { return s.producer.Stats().NotWritten }, func() error { return nil })
 	return nil
 }
 
 // limitMemory makes the garbage collector work harder before the process grows far beyond its buffer.
 func (s *producerSink) limitMemory() {
-	if s.tunesMemory() {
-		s.factory.LimitMemory(admin.IntSetting(s.config, "buffer.memory") + memoryOverhead + s.sourceMemory)
+	if s.to.tunesMemory() {
+		s.to.factory.LimitMemory(s.to.setting("buffer.memory") + memoryOverhead + s.to.sourceMemory)
 	}
 }
-
-// tunesMemory reports whether the process's memory is the run's alone.
-func (r *run) tunesMemory() bool { return r.factory.LimitMemory != nil && !r.Connect.Embedded }
 
 // From bulkBytes of input files on, batches are full at bulkBatchBytes. A broker that responds quickly would otherwise get a
 // request for every 16 KiB, which costs a third of the command's CPU time. Smaller files still spread over the partitions.
@@ -146,19 +154,19 @@ func (s *producerSink) send(ctx context.Context, record *omnibus.Record) bool {
 	// This is put without its checks, which would cost short lines 2 % of the command's time.
 	if err := s.producer.EnqueueFunc(ctx, *record, nil); err != nil {
 		if err = s.retryEnqueue(ctx, record, nil, err); err != nil {
-			return s.handleEnqueueError(ctx, record, err)
+			return s.ledger.handleEnqueueError(ctx, s.to, record, err)
 		}
 	}
-	s.countAccepted(record)
+	s.ledger.countAccepted(record)
 	return true
 }
 
 // sendWithFlags is send with --rate, -o or --sync.
 func (s *producerSink) sendWithFlags(ctx context.Context, record *omnibus.Record) bool {
 	if err := s.put(ctx, record); err != nil {
-		return s.handleEnqueueError(ctx, record, err)
+		return s.ledger.handleEnqueueError(ctx, s.to, record, err)
 	}
-	return !s.Flags.Sync || s.awaitOutcome(ctx)
+	return !s.isSync || s.awaitOutcome(ctx)
 }
 
 // givenTimestamp is the Opaque of a record whose timestamp is from the input. A failed record has a timestamp in any case.
@@ -166,18 +174,21 @@ type givenTimestamp struct{}
 
 // noteTimestamp is called for a record that has a timestamp from its source.
 func (s *producerSink) noteTimestamp(ctx context.Context, record *omnibus.Record) {
+	if timestamp.IsNone(record.Timestamp) {
+		return
+	}
 	s.checkRetention(ctx, record)
-	if s.dlq != nil {
+	if s.ledger.dlq != nil {
 		record.Opaque = givenTimestamp{}
 	}
 }
 
 // put waits for the rate limit, then enqueues the record and counts it.
 func (s *producerSink) put(ctx context.Context, record *omnibus.Record) error {
-	err := s.throttle(ctx, record)
+	err := s.limiter.throttle(ctx, record)
 	switch {
 	case err != nil:
-	case s.acks != nil && s.acks.needsKey && record.Key != nil:
+	case s.display.acks != nil && s.display.acks.needsKey && record.Key != nil:
 		err = s.enqueueKeepingKey(ctx, record)
 	default:
 		if err = s.producer.EnqueueFunc(ctx, *record, s.callback); err != nil {
@@ -186,28 +197,28 @@ func (s *producerSink) put(ctx context.Context, record *omnibus.Record) error {
 	}
 
 	if err == nil {
-		s.countAccepted(record)
+		s.ledger.countAccepted(record)
 	}
 	return err
 }
 
 // enqueueKeepingKey enqueues a record with a callback that holds a copy of its key for -o.
 func (s *producerSink) enqueueKeepingKey(ctx context.Context, record *omnibus.Record) error {
-	if !pollUntil(ctx, func() bool { return s.acks.keyBytes.Load() < keyBytesMax }) {
+	if !pollUntil(ctx, func() bool { return s.display.acks.keyBytes.Load() < keyBytesMax }) {
 		return context.Cause(ctx)
 	}
 	key := bytes.Clone(record.Key)
 	kept := int64(len(key)) + keyOverheadBytes
-	s.acks.keyBytes.Add(kept)
+	s.display.acks.keyBytes.Add(kept)
 	callback := func(ack omnibus.Ack, err error) {
 		s.printAck(&ack, key, err)
-		s.acks.keyBytes.Add(-kept)
+		s.display.acks.keyBytes.Add(-kept)
 	}
 
 	err := s.producer.EnqueueFunc(ctx, *record, callback)
 	err = s.retryEnqueue(ctx, record, callback, err)
 	if err != nil {
-		s.acks.keyBytes.Add(-kept)
+		s.display.acks.keyBytes.Add(-kept)
 	}
 	return err
 }
@@ -215,7 +226,7 @@ func (s *producerSink) enqueueKeepingKey(ctx context.Context, record *omnibus.Re
 // printAck prints the line of -o if the record was acknowledged.
 func (s *producerSink) printAck(ack *omnibus.Ack, key []byte, err error) {
 	if err == nil {
-		s.acks.print(ack, key, s.source.LocationOf)
+		s.display.acks.print(ack, key, s.ledger.locationOf)
 	}
 }
 
@@ -250,8 +261,8 @@ func (s *producerSink) awaitOutcome(ctx context.Context) bool {
 		return false
 	}
 	if counts := s.outcomes.counts(); counts.notWritten+counts.unknown > 0 {
-		s.tally.unread = true
-		s.errors.printLine("stopped here: --sync sends nothing after a failed record")
+		s.ledger.markUnread()
+		s.ledger.errors.printLine("stopped here: --sync sends nothing after a failed record")
 		return false
 	}
 	return true

@@ -17,9 +17,9 @@ func TestARecordThatIsAcceptedDuringAnInterruptIsTheLast(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := kafkatest.Start(t, kafkatest.InMemory(), kafkatest.Nodes(1), kafkatest.Topic("t", 1))
 		j := idle(io.Discard)
-		j.Topic = "t"
-		j.config = omnibus.Config{Brokers: c.Brokers(), Dial: c.Dial, Logger: slog.New(slog.DiscardHandler)}
-		reader, err := j.Input.Open(input.Sources{Stdin: strings.NewReader("one\ntwo\nthree\n"), RecordBytesMax: 100})
+		j.to.topic = "t"
+		j.to.config = omnibus.Config{Brokers: c.Brokers(), Dial: c.Dial, Logger: slog.New(slog.DiscardHandler)}
+		reader, err := new(input.Options).Open(input.Sources{Stdin: strings.NewReader("one\ntwo\nthree\n"), RecordBytesMax: 100})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -29,7 +29,7 @@ func TestARecordThatIsAcceptedDuringAnInterruptIsTheLast(t *testing.T) {
 			t.Fatal(err)
 		}
 		source.sendNext(t.Context())
-		j.stop.Store(true)
+		j.ledger.stop.Store(true)
 		if s := transferAll(t, j.run); s.Accepted != 2 || s.Bytes != 6 || s.status.last != "standard input:2" {
 			t.Errorf("%d records of %d bytes were accepted, up to %s; want 2 of 6 bytes", s.Accepted, s.Bytes, s.status.last)
 		}

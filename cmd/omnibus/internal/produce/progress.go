@@ -34,13 +34,6 @@ type progress struct {
 	sentOnly      bool // acks=0: there are no acknowledgements
 }
 
-// progress takes a snapshot.
-func (s *producerSink) progress() progress {
-	p := progressOf(s.producer, &s.outcomes)
-	p.done, p.total = s.source.Progress()
-	return p
-}
-
 // progressOf returns the part of a snapshot that a producer knows.
 func progressOf(producer *omnibus.Producer, outcomes *outcomeCounter) progress {
 	stats := producer.Stats()
@@ -56,8 +49,8 @@ func progressOf(producer *omnibus.Producer, outcomes *outcomeCounter) progress {
 }
 
 // showProgress shows snapshots as often as the flags ask, until stop is called. It leaves out those that are not ok.
-func (r *run) showProgress(snapshot func() (p progress, ok bool)) (stop func()) {
-	interval := r.Flags.progressInterval(r.factory.IO, r.source.IsTerminal(), r.runsUntilSignal())
+func (d *display) showProgress(snapshot func() (p progress, ok bool)) (stop func()) {
+	interval := d.flags.progressInterval(d.factory.IO, d.ledger.input.IsTerminal(), d.isEndless)
 	if interval <= 0 {
 		return func() {}
 	}
@@ -66,7 +59,7 @@ func (r *run) showProgress(snapshot func() (p progress, ok bool)) (stop func()) 
 	stopped := make(chan struct{})
 	var showing sync.WaitGroup
 	showing.Go(func() {
-		defer r.factory.Recover()
+		defer d.factory.Recover()
 		ticker := time.NewTicker(interval)
 		defer ticker.Stop()
 
@@ -79,8 +72,9 @@ func (r *run) showProgress(snapshot func() (p progress, ok bool)) (stop func()) 
 			}
 			if now, ok := snapshot(); ok {
 				now.elapsed = time.Since(began)
-				now.deadLetters, _ = r.dlq.Counts()
-				r.printProgress(now.text(r.Topic, &last))
+				now.done, now.total = d.ledger.input.Progress()
+				now.deadLetters, _ = d.ledger.dlq.Counts()
+				d.printProgress(now.text(d.topic, &last))
 				last = now
 			}
 		}
@@ -89,19 +83,19 @@ func (r *run) showProgress(snapshot func() (p progress, ok bool)) (stop func()) 
 	return func() {
 		close(stopped)
 		showing.Wait()
-		if status := r.factory.IO.Status; status != nil {
+		if status := d.factory.IO.Status; status != nil {
 			status("")
 		}
 	}
 }
 
 // printProgress replaces the status line of a terminal, or prints a line.
-func (r *run) printProgress(text string) {
-	if status := r.factory.IO.Status; status != nil {
+func (d *display) printProgress(text string) {
+	if status := d.factory.IO.Status; status != nil {
 		status(text)
 		return
 	}
-	r.errors.printTo(r.factory.IO.Notes(), text)
+	d.inform(text)
 }
 
 // text formats the progress on one line. Rates are averages since the earlier snapshot.

@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus"
 )
 
 const (
@@ -64,6 +66,14 @@ func (p *rateLimiter) maxBurstRecords() int {
 		records /= usualBytes
 	}
 	return int(min(max(records, 1), 1<<20))
+}
+
+// throttle waits until the rate allows a record. A nil limiter allows any rate.
+func (p *rateLimiter) throttle(ctx context.Context, record *omnibus.Record) error {
+	if p == nil {
+		return nil
+	}
+	return p.wait(ctx, len(record.Key)+len(record.Value))
 }
 
 // wait returns when a record of this size may be sent. If ctx ends first, it returns the context's cause.

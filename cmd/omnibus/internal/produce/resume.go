@@ -125,7 +125,8 @@ const inFlightBatches = 10
 
 // openResume opens the bookmark, and reads from the dead-letter file which records earlier runs wrote there. Its errors
 // are usage errors.
-func (b *bookmarkSink) openResume(ctx context.Context, config *omnibus.Config) error {
+func (b *bookmarkSink) openResume(ctx context.Context) error {
+	config := &b.to.config
 	name := partitionerName(config)
 	hash, ok := hashSchemes[name]
 	switch {
@@ -136,8 +137,8 @@ func (b *bookmarkSink) openResume(ctx context.Context, config *omnibus.Config) e
 	}
 	requestSize := int(admin.IntSetting(*config, follow.RequestSize))
 	b.inputFlags[follow.PartitionerClass], b.inputFlags[follow.RequestSize] = name, strconv.Itoa(requestSize)
-	b.inputFlags[follow.CRLFEndsLines] = strconv.FormatBool(!b.Input.KeepPlainCRLF)
-	if b.Input.Format == "raw" {
+	b.inputFlags[follow.CRLFEndsLines] = strconv.FormatBool(!b.files.Input.KeepPlainCRLF)
+	if b.files.Input.Format == "raw" {
 		b.inputFlags[follow.RawKeepsBytes] = "true"
 	}
 	mark, err := b.openBookmark(ctx, requestSize)
@@ -146,7 +147,7 @@ func (b *bookmarkSink) openResume(ctx context.Context, config *omnibus.Config) e
 	}
 	r := &resumeState{
 		Bookmark: mark, checkpointer: checkpoint.NewCheckpointer(mark.Checkpoint(), mark.Save),
-		rule: partitioner.SavedPartitioner{Scheme: hash, IgnoreKeys: config.IgnoreKeys}, sent: make(map[int32]int64), headersVary: b.Input.HeadersVary(),
+		rule: partitioner.SavedPartitioner{Scheme: hash, IgnoreKeys: config.IgnoreKeys}, sent: make(map[int32]int64), headersVary: b.files.Input.HeadersVary(),
 	}
 	r.checkpointer.StopOnRejectionIf(b.stopsAtRejection)
 	b.resume = r
@@ -165,8 +166,8 @@ func (b *bookmarkSink) openResume(ctx context.Context, config *omnibus.Config) e
 		return err
 	}
 	r.checkpointer.SetPartitioner(r.activeRule, 0)
-	if !b.Follow { // the files of a log share a name, so a dead letter does not tell which one it is from
-		r.deadLettered, err = readDLQPositions(b.Flags.DLQ, mark.DeadLetterOffset())
+	if !b.files.Follow { // the files of a log share a name, so a dead letter does not tell which one it is from
+		r.deadLettered, err = readDLQPositions(b.files.DeadLetters, mark.DeadLetterOffset())
 	}
 	return err
 }
@@ -175,12 +176,12 @@ func (b *bookmarkSink) openResume(ctx context.Context, config *omnibus.Config) e
 func (b *bookmarkSink) openBookmark(ctx context.Context, requestSize int) (*follow.Bookmark, error) {
 	_, stamped := b.inputFlags["--timestamp"]
 	c := follow.BookmarkConfig{
-		Config: b.followConfig(), Options: b.inputFlags, Again: b.resendsInDoubt(), OwnTimestamps: stamped || b.Input.Format != "lines",
-		SyncDeadLetters: func() error { return b.dlq.Sync() },
+		Config: b.files, Options: b.inputFlags, Again: b.again, OwnTimestamps: stamped || b.files.Input.Format != "lines",
+		SyncDeadLetters: func() error { return b.ledger.dlq.Sync() },
 	}
 	c.RecordBytesMax = requestSize
-	c.Recover = b.factory.Recover
-	c.Notify = b.errors.printLine
+	c.Recover = b.to.factory.Recover
+	c.Notify = b.ledger.errors.printLine
 	return follow.OpenBookmark(ctx, c)
 }
 
@@ -188,7 +189,7 @@ func (b *bookmarkSink) openBookmark(ctx context.Context, requestSize int) (*foll
 func (b *bookmarkSink) restoreFixedHeaders() error {
 	type header struct{ Key, Value []byte } // JSON would replace bytes of a string that are not UTF-8
 	var headers []header
-	for _, h := range b.Input.Headers {
+	for _, h := range b.files.Input.Headers {
 		headers = append(headers, header{[]byte(h.Key), h.Value})
 	}
 	given, err := json.Marshal(headers)
@@ -200,19 +201,19 @@ func (b *bookmarkSink) restoreFixedHeaders() error {
 		return err
 	}
 	if err := json.Unmarshal([]byte(kept), &headers); err != nil {
-		return fmt.Errorf("%s: --fixed-header: %w", b.Resume, err)
+		return fmt.Errorf("%s: --fixed-header: %w", b.files.State, err)
 	}
-	b.Input.Headers = nil
+	b.files.Input.Headers = nil
 	for _, h := range headers {
-		b.Input.Headers = append(b.Input.Headers, omnibus.Header{Key: string(h.Key), Value: h.Value})
+		b.files.Input.Headers = append(b.files.Input.Headers, omnibus.Header{Key: string(h.Key), Value: h.Value})
 	}
-	fmt.Fprintln(b.factory.IO.Err, "omnibus: --fixed-header keeps its value from the last run, which did not finish cleanly; the new headers apply from the next run")
+	fmt.Fprintln(b.to.factory.IO.Err, "omnibus: --fixed-header keeps its value from the last run, which did not finish cleanly; the new headers apply from the next run")
 	return nil
 }
 
 // skipAlreadySent finds the records that are in the log already and removes them from the source. The error carries the exit code.
 func (b *bookmarkSink) skipAlreadySent(ctx context.Context) error {
-	err := b.findResumePosition(ctx, time.Duration(admin.IntSetting(b.config, "max.block.ms"))*time.Millisecond)
+	err := b.findResumePosition(ctx, time.Duration(b.to.setting("max.block.ms"))*time.Millisecond)
 	switch {
 	case err != nil && cli.Interrupted(ctx):
 		return cli.Exit(cli.ExitInterrupted)
@@ -221,18 +222,18 @@ func (b *bookmarkSink) skipAlreadySent(ctx context.Context) error {
 	case errors.As(err, new(*idempotence.QueryError)): // the bookmark is right, and deleting it would not help
 		return cli.Fatal(fmt.Errorf("--resume: %w; the same command then continues where the last run ended", err))
 	case err != nil:
-		return cli.Fatal(fmt.Errorf("--resume: %w; %s", err, follow.ResendAdvice(b.Resume)))
+		return cli.Fatal(fmt.Errorf("--resume: %w; %s", err, follow.ResendAdvice(b.files.State)))
 	}
 	if b.resume.activeRule != b.resume.rule {
-		fmt.Fprintf(b.factory.IO.Err, "omnibus: the earlier run used the partitioner %s, not %s; keeping it, so that each key stays in its partition\n",
+		fmt.Fprintf(b.to.factory.IO.Err, "omnibus: the earlier run used the partitioner %s, not %s; keeping it, so that each key stays in its partition\n",
 			b.resume.activeRule, b.resume.rule)
 	}
 	if asked := b.resume.requestSize; asked != 0 {
-		fmt.Fprintf(b.factory.IO.Err, "omnibus: max.request.size stays %d until the last run's pending records are sent, and is %d from the next run on\n",
-			b.config.MaxRequestBytes, asked)
+		fmt.Fprintf(b.to.factory.IO.Err, "omnibus: max.request.size stays %d until the last run's pending records are sent, and is %d from the next run on\n",
+			b.to.config.MaxRequestBytes, asked)
 	}
-	if b.resume.NothingLeftToSend() && !b.Flags.Quiet {
-		fmt.Fprintf(b.factory.IO.Notes(), "omnibus: the input was already sent, and nothing has been added since; %s\n", follow.ResendAdvice(b.Resume))
+	if b.resume.NothingLeftToSend() && !b.isQuiet {
+		fmt.Fprintf(b.to.factory.IO.Notes(), "omnibus: the input was already sent, and nothing has been added since; %s\n", follow.ResendAdvice(b.files.State))
 	}
 	return nil
 }
@@ -243,7 +244,7 @@ func (b *bookmarkSink) findResumePosition(ctx context.Context, patience time.Dur
 	for {
 		bounded, cancel := context.WithTimeout(ctx, patience)
 		var unresolved error
-		left, err := b.resume.checkpointer.Topic(b.Topic).RecoverOrResend(bounded, func(doubt *checkpoint.InDoubtError) bool {
+		left, err := b.resume.checkpointer.Topic(b.to.topic).RecoverOrResend(bounded, func(doubt *checkpoint.InDoubtError) bool {
 			unresolved = b.resolveInDoubtPartitions(doubt)
 			return unresolved == nil
 		})
@@ -258,8 +259,8 @@ func (b *bookmarkSink) findResumePosition(ctx context.Context, patience time.Dur
 		case !away:
 			return err
 		}
-		if b.service == nil { // a service logs the outage
-			fmt.Fprintf(b.factory.IO.Err, "omnibus: still waiting for the cluster: %v\n", err)
+		if b.display.service == nil { // a service logs the outage
+			fmt.Fprintf(b.to.factory.IO.Err, "omnibus: still waiting for the cluster: %v\n", err)
 		}
 	}
 }
@@ -267,7 +268,7 @@ func (b *bookmarkSink) findResumePosition(ctx context.Context, patience time.Dur
 // stopsAtRejection reports whether the run ends at a line that a broker rejects, so that the next run sends it again. A line is passed
 // only if it is dead-lettered or the user has chosen to skip it, and only if it is at fault itself.
 func (b *bookmarkSink) stopsAtRejection(rejection error) bool {
-	return b.Flags.DLQ == "" && b.Flags.OnBadInput != onBadSkip || b.resume.isLocalClockError(rejection)
+	return b.files.DeadLetters == "" && b.ledger.onBadInput != onBadSkip || b.resume.isLocalClockError(rejection)
 }
 
 // flushUntilCheckpointerStops waits for all outcomes, as flushAndClose does. If the checkpointer stops before that, it closes the producer at once and
@@ -279,15 +280,15 @@ func (b *bookmarkSink) flushUntilCheckpointerStops(ctx context.Context) bool {
 	if b.flush(ctx); !b.resume.checkpointerStopped() {
 		return false
 	}
-	if err := b.resume.checkpointer.Err(); !b.needsAnotherRun(err) {
-		b.tally.fatal = true
+	if err := b.resume.checkpointer.Err(); !needsAnotherRun(err, b.again) {
+		b.ledger.markFailed()
 		next := "the next run of the same command handles the records without an outcome"
 		if errors.Is(err, idempotence.ErrNoProducerID) {
 			next = noProducerIDAdvice
 		}
-		b.errors.printLine(fmt.Sprintf("stopped: %s; %s", b.describeCheckpointerStop(err), next))
+		b.ledger.errors.printLine(fmt.Sprintf("stopped: %s; %s", b.describeCheckpointerStop(err), next))
 	}
-	b.closeProducer(ctx, b.recordsAccepted())
+	b.closeProducer(ctx, b.ledger.recordsAccepted())
 	return true
 }
 
@@ -301,7 +302,7 @@ func (b *bookmarkSink) describeCheckpointerStop(err error) string {
 	if b.resume.isLocalClockError(err) {
 		remedy = fmt.Sprintf("the timestamp is from this machine's clock, which shows %s: compare it with the brokers' clocks", time.Now().Format(time.RFC3339))
 	}
-	return fmt.Sprintf("%s was rejected: %s; %s", b.source.LocationOf(rejected.Position), b.errors.words.Rewrite(err.Error()), remedy)
+	return fmt.Sprintf("%s was rejected: %s; %s", b.ledger.locationOf(rejected.Position), b.ledger.errors.words.Rewrite(err.Error()), remedy)
 }
 
 // finishResume saves the position that the run reached, and completes the summary. It returns an error if another run must
@@ -310,16 +311,16 @@ func (b *bookmarkSink) finishResume(s *Summary) error {
 	r := b.resume
 	s.status.resumes = true
 	found := r.Result()
-	b.missing = append(b.missing, found.Missing...)
+	b.history.missing = append(b.history.missing, found.Missing...)
 	if len(found.Failed) > 0 {
 		s.status.badInput, s.status.unread = true, true
 	}
 
-	s.Missing = b.missing
-	s.Doubts = b.doubts
+	s.Missing = b.history.missing
+	s.Doubts = b.history.doubts
 	s.LostByKafka = b.producer.Stats().DataLosses > 0
 
-	unsaved := b.dlq.Sync() != nil
+	unsaved := b.ledger.dlq.Sync() != nil
 	if s.Unknown == 0 && !unsaved {
 		if r.checkpointer.MarkFinished(); s.Complete && r.checkpointer.UnconfirmedRecords() == 0 {
 			r.cursor.MarkNothingSent()
@@ -327,12 +328,12 @@ func (b *bookmarkSink) finishResume(s *Summary) error {
 	}
 	r.checkpointer.Close()
 	switch err := r.checkpointer.Err(); {
-	case b.needsAnotherRun(err):
+	case needsAnotherRun(err, b.again):
 		return err
 	case err != nil, s.Unknown > 0, unsaved, r.checkpointer.UnconfirmedRecords() > 0:
 		return nil // the summary reports it
 	}
-	err := r.Settle(follow.End{Complete: s.Complete, Stopped: b.tally.stopped, Accepted: b.tally.lastTag, CaughtUp: r.cursor.CaughtUp})
+	err := r.Settle(follow.End{Complete: s.Complete, Stopped: b.ledger.status.stopped, Accepted: b.ledger.lastTag, CaughtUp: r.cursor.CaughtUp})
 	s.Complete = s.Complete && !s.status.unread
 	return err
 }

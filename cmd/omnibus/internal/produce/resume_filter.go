@@ -23,7 +23,7 @@ func (b *bookmarkSink) assignPartitionIfUnsent(ctx context.Context, record *omni
 	r.Assigned(partition, record.Tag)
 	if !r.cursor.SendsAllRemaining(partition, record.Tag) || r.ruleGuessed {
 		if b.skipIfFinished(ctx, partition, record) {
-			b.tally.otherRuns++
+			b.ledger.countOtherRun()
 			return false
 		}
 	}
@@ -67,7 +67,7 @@ func (b *bookmarkSink) skipIfFinished(ctx context.Context, partition int32, reco
 			return false
 		case checkpoint.Skip:
 			if r.cursor.PartitionStartPosition(partition) > from {
-				b.tally.foundInLog++
+				b.ledger.countFoundInLog()
 			}
 			return true
 		case checkpoint.DeadLetter:
@@ -76,8 +76,7 @@ func (b *bookmarkSink) skipIfFinished(ctx context.Context, partition int32, reco
 			}
 		}
 	}
-	b.tally.unread = true
-	b.stop.Store(true)
+	b.ledger.stopReading()
 	return true
 }
 
@@ -87,14 +86,14 @@ var errRejectedEarlier = errors.New("rejected in an earlier run")
 // passEarlierRejection reports a record that was rejected in an earlier run, and writes its dead letter. If this run cannot pass rejected
 // lines, it stops the checkpointer and returns false.
 func (b *bookmarkSink) passEarlierRejection(record *omnibus.Record) bool {
-	where := b.source.LocationOf(record.Tag)
+	where := b.ledger.locationOf(record.Tag)
 	if b.stopsAtRejection(errRejectedEarlier) {
 		b.resume.checkpointer.Stop(fmt.Errorf("%s was %w, and is not sent again: continue with --dlq FILE, which keeps it, or --on-bad-input skip",
 			where, errRejectedEarlier))
 		return false
 	}
-	b.errors.printLine(fmt.Sprintf("%s was %v", where, errRejectedEarlier))
-	b.writeDeadLetter(b.newDeadLetter(record, errRejectedEarlier.Error(), classOther))
+	b.ledger.errors.printLine(fmt.Sprintf("%s was %v", where, errRejectedEarlier))
+	b.keepDeadLetter(b.ledger.newDeadLetter(record, errRejectedEarlier.Error(), classOther))
 	b.resume.checkpointer.MarkDeadLettered(record.Tag)
 	return true
 }
@@ -102,8 +101,7 @@ func (b *bookmarkSink) passEarlierRejection(record *omnibus.Record) bool {
 // waitForPendingRecords waits until no record is open. If it returns false the run ends, and the next one reads the current record again.
 func (b *bookmarkSink) waitForPendingRecords(ctx context.Context) bool {
 	if b.flush(ctx) != nil {
-		b.tally.unread = true
-		b.stop.Store(true)
+		b.ledger.stopReading()
 		return false
 	}
 	return true

@@ -38,13 +38,13 @@ func (s *producerSink) checkRetention(ctx context.Context, r *omnibus.Record) {
 		kept = new(retentionCheck)
 		s.retentions[topic] = kept
 	}
-	if kept.expired == 0 && s.runsUntilSignal() { // the count at the end would come too late
+	if kept.expired == 0 && s.display.isEndless { // the count at the end would come too late
 		defer s.printExpiredCounts()
 	}
 	if !kept.known && kept.attempts < retentionAttemptsMax {
 		kept.attempts++
 		kept.ages = append(kept.ages, age)
-		if settings := describeTopicConfig(ctx, s.config, topic); settings != nil {
+		if settings := describeTopicConfig(ctx, s.to.config, topic); settings != nil {
 			kept.known, kept.period, kept.ageMax = true, timestamp.Retention(settings), admin.MaxTimestampAge(settings)
 			for _, age := range kept.ages {
 				kept.count(age)
@@ -64,11 +64,11 @@ func (r *retentionCheck) count(age time.Duration) {
 // checkDelays reports batches that have waited longer than their topic's retention, because their records keep their timestamps.
 func (s *producerSink) checkDelays() (stop func()) {
 	s.delays.Expired = func(topic string, age, period time.Duration) {
-		s.config.Logger.Error("records have waited longer than the retention of their topic: the brokers may delete them soon",
+		s.to.config.Logger.Error("records have waited longer than the retention of their topic: the brokers may delete them soon",
 			"topic", topic, "waited", age, "retention", period)
 	}
 	return s.delays.Start(context.Background(), func(ctx context.Context, topic string) (map[string]string, error) {
-		return describeTopicConfig(ctx, s.config, topic), nil // a run may lack the right to read them
+		return describeTopicConfig(ctx, s.to.config, topic), nil // a run may lack the right to read them
 	})
 }
 
@@ -91,8 +91,8 @@ func describeTopicConfig(ctx context.Context, cluster omnibus.Config, topic stri
 // printSizeLimit prints the limit of a topic that has rejected a record for its size. The broker's error does not have it.
 func (s *producerSink) printSizeLimit(ctx context.Context) {
 	if topic := s.tooLargeTopic.Load(); topic != nil {
-		if limit := describeTopicConfig(ctx, s.config, *topic)["max.message.bytes"]; limit != "" {
-			s.errors.printLine(fmt.Sprintf("topic %s accepts up to %s bytes; to raise the limit: omnibus topic alter %[1]s --config max.message.bytes=…", *topic, limit))
+		if limit := describeTopicConfig(ctx, s.to.config, *topic)["max.message.bytes"]; limit != "" {
+			s.ledger.errors.printLine(fmt.Sprintf("topic %s accepts up to %s bytes; to raise the limit: omnibus topic alter %[1]s --config max.message.bytes=…", *topic, limit))
 		}
 	}
 }
@@ -101,7 +101,7 @@ func (s *producerSink) printSizeLimit(ctx context.Context) {
 func (s *producerSink) printExpiredCounts() {
 	for _, topic := range slices.Sorted(maps.Keys(s.retentions)) {
 		if kept := s.retentions[topic]; kept.expired > 0 {
-			fmt.Fprintf(s.factory.IO.Err, "omnibus: %s of the records are older than the retention of topic %s (retention.ms=%d): the brokers will delete them soon\n",
+			fmt.Fprintf(s.to.factory.IO.Err, "omnibus: %s of the records are older than the retention of topic %s (retention.ms=%d): the brokers will delete them soon\n",
 				cli.FormatCount(kept.expired), topic, kept.period.Milliseconds())
 		}
 	}

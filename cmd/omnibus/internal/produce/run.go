@@ -4,14 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync/atomic"
+	"sync"
 	"time"
 
-	"github.com/omnibus-kafka/omnibus"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/admin"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
+	"github.com/omnibus-kafka/omnibus/internal/cluster"
 )
 
 // forceExitAfter is how long after an interrupt the process exits in any case, for example when nobody reads its standard
@@ -25,57 +22,19 @@ const lastMessageTimeout = time.Second
 // effect then.
 var errReadingEnded = errors.New("reading has stopped")
 
-// run takes records from a source and gives them to a sink. It has what all sources and sinks share.
+// run takes records from a source and gives them to a sink.
 type run struct {
-	*options
 	factory *cli.Factory
-	source  source
-	sink    sink
-	layout  layout
+	flags   *Flags
+	// isEndless is set if a signal is the normal end of the input.
+	isEndless bool
+	created   *cluster.Creations // by the producers of all runs
 
-	settings []connect.Setting // of the flags
-	config   omnibus.Config    // of the producer; source and sink may change it until the sink is open
-	cluster  string            // the cluster's name for messages
-
-	sourceMemory  int64        // what the source needs beyond memoryOverhead
-	sourceTrouble func() error // why the source cannot be read at the moment; may be nil
-
-	errors  *errorPrinter
-	dlq     *dlqFile     // nil without --dlq
-	acks    *ackPrinter  // nil without -o
-	limiter *rateLimiter // nil without --rate
-
-	abort           context.CancelCauseFunc // cancels the reading; a cause other than errReadingEnded makes the exit code a failure
-	stop            atomic.Bool             // read no further record
-	tally           tally
-	warningsPrinted int // of the source; one goroutine at a time prints them
-}
-
-// tally is what the reading has met. Only the goroutine that reads accesses it.
-type tally struct {
-	runStatus
-	otherRuns uint64 // records that an earlier run has finished, or that are left to the next one
-	skipped   uint64
-	bytes     uint64 // of the keys and values of accepted records
-	lastTag   uint64 // of the last accepted record
-}
-
-// parseFlags checks the flags that every run has, and converts them to settings and to fields of the run.
-func (r *run) parseFlags() error {
-	var m cli.UsageErrors
-	if r.Topic != "" {
-		m.Add(admin.CheckTopic(r.Topic))
-	}
-	m.Add(r.Flags.check())
-
-	var err error
-	r.settings, err = r.Flags.settings()
-	m.Add(err)
-	r.limiter, err = parseRate(r.Flags.Rate)
-	m.Add(err)
-	r.acks, err = parseFormat(r.Flags.Output, r.factory.IO)
-	m.Add(err)
-	return m.Err()
+	source source
+	sink   sink
+	layout layout
+	to     *destination
+	ledger *ledger
 }
 
 // execute opens source and sink, passes on every record, and prints the summary. The error carries the exit code.
@@ -86,12 +45,13 @@ func (r *run) execute(ctx context.Context) (err error) {
 	}
 	defer func() { err = JoinCloseError(r.factory, err, target.Close()) }()
 	target.LogNotes(r.factory.Logger())
-	r.config = target.Config
-	r.cluster = target.Cluster
+	r.to.config = target.Config
+	r.to.cluster = target.Cluster
 
 	defer func() {
 		r.source.close()
-		r.dlq.Close()
+		r.ledger.dlq.Close()
+		r.sink.close(cli.ExitCodeOf(err))
 	}()
 	if err := r.source.open(ctx); err != nil {
 		return err
@@ -106,25 +66,67 @@ func (r *run) execute(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	return summary.report(r.factory.IO, &r.Flags, r.layout)
+	return summary.report(r.factory.IO, r.flags, r.layout)
+}
+
+// confirmer is a source that has the last word on whether its records have arrived.
+type confirmer interface {
+	// confirm is called after the sink has drained.
+	confirm(ctx context.Context)
 }
 
 // transfer gives the source's records to the sink, and waits for their outcomes. It returns the time that this took.
 func (r *run) transfer(ctx context.Context) time.Duration {
 	began := time.Now()
+	l := r.ledger
+
 	var reading context.Context
-	reading, r.abort = context.WithCancelCause(ctx)
-	context.AfterFunc(reading, func() { r.stop.Store(true) })
+	ctx, l.giveUp = context.WithCancelCause(ctx)
+	defer l.giveUp(nil)
+	reading, l.abort = context.WithCancelCause(ctx)
+	context.AfterFunc(reading, func() { l.stop.Store(true) })
 
 	r.sink.start(ctx, reading)
 	r.readAll(reading)
-	r.abort(errReadingEnded)
+	l.abort(errReadingEnded)
 	if wasAborted(reading) {
-		r.tally.fatal = true
+		l.markFailed()
 	}
 
 	r.sink.drain(ctx)
-	return time.Since(began)
+	took := time.Since(began)
+
+	if source, ok := r.source.(confirmer); ok {
+		source.confirm(ctx)
+	}
+	if wasGivenUp(ctx) {
+		l.fail("gave up: " + context.Cause(ctx).Error())
+	}
+	return took
+}
+
+// givenUpError is the cause with which a watch ends a run. The run prints it.
+type givenUpError struct{ error }
+
+// wasGivenUp reports whether a watch has ended the run. No outcome is waited for then.
+func wasGivenUp(ctx context.Context) bool { return errors.As(context.Cause(ctx), new(givenUpError)) }
+
+// startWatch gives up the run if await returns an error. await must return when its context ends, which stop causes.
+func startWatch(ctx context.Context, f *cli.Factory, l *ledger, await func(context.Context) error) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		defer f.Recover()
+		if err := await(ctx); err != nil {
+			l.giveUp(givenUpError{err})
+		}
+	})
+
+	return func() {
+		cancel()
+		watching.Wait()
+	}
 }
 
 // wasAborted reports whether the reading ended for another reason than an interrupt or its normal end.
@@ -137,7 +139,7 @@ func (r *run) readAll(ctx context.Context) {
 	defer func() {
 		if broken := recover(); broken != nil {
 			r.factory.ReportPanic(broken)
-			r.tally.fatal = true
+			r.ledger.markFailed()
 		}
 	}()
 	r.source.read(ctx)
@@ -145,57 +147,25 @@ func (r *run) readAll(ctx context.Context) {
 
 // summarize returns the summary of a run whose work has ended. After an error there is none.
 func (r *run) summarize(ctx context.Context, took time.Duration) (*Summary, error) {
-	s := &Summary{
-		Read: r.recordsRead(), Skipped: r.tally.skipped, Accepted: r.recordsAccepted(), Bytes: r.tally.bytes,
-		Cluster: r.cluster, Topic: r.Topic, Notes: r.source.Warnings(), Created: r.created.Topics(), status: r.tally.runStatus,
-	}
+	l := r.ledger
+	s := l.newSummary()
+	s.Cluster = r.to.cluster
+	s.Topic = r.to.topic
+	s.Created = r.created.Topics()
+
 	r.sink.summarize(ctx, s)
 	s.setTime(took)
-	s.setEnd(cli.Interrupted(ctx), r.runsUntilSignal())
+	s.setEnd(cli.Interrupted(ctx), r.isEndless)
 
-	if err := r.dlq.Close(); err != nil {
-		r.errors.printLine(err.Error())
+	if err := l.dlq.Close(); err != nil {
+		l.errors.printLine(err.Error())
 	}
-	s.status.deadLetters, s.status.lost = r.dlq.Counts()
+	s.status.deadLetters, s.status.lost = l.dlq.Counts()
 	if err := r.source.finish(s); err != nil {
 		return nil, err
 	}
-	r.errors.printHiddenCount()
+	l.errors.printHiddenCount()
 	return s, nil
-}
-
-// recordsRead returns the number of records that this run has read.
-func (r *run) recordsRead() uint64 { return r.source.Count() - r.tally.otherRuns }
-
-// recordsAccepted returns the number of records that the sink has accepted.
-func (r *run) recordsAccepted() uint64 { return r.recordsRead() - r.tally.skipped }
-
-// locationOf returns the place of a record in the source.
-func (r *run) locationOf(tag uint64) input.RecordLocation { return r.source.LocationOf(tag) }
-
-// printNewWarnings prints the source's warnings while the user can still stop the run.
-func (r *run) printNewWarnings() {
-	for _, warning := range r.source.Warnings()[r.warningsPrinted:] {
-		r.errors.printLine(warning.Text)
-		r.warningsPrinted++
-	}
-}
-
-// openDLQ opens the dead-letter file, if there is one.
-func (r *run) openDLQ() (err error) {
-	if r.Flags.DLQ == "" {
-		return nil
-	}
-	if r.Resume != "" && isSamePath(r.Flags.DLQ, r.Resume) {
-		return fmt.Errorf("--dlq is %s, which is also the bookmark: choose another file", r.Flags.DLQ)
-	}
-	if r.dlq, err = openDLQFile(r.Flags.DLQ); err != nil {
-		return fmt.Errorf("--dlq: %w: choose a file in an existing, writable folder", err)
-	}
-	if r.dlq.IsInput(r.Files, r.factory.IO.In) { // reading it would never end
-		return fmt.Errorf("--dlq is %s, which is also an input: choose another file", r.Flags.DLQ)
-	}
-	return nil
 }
 
 // startExitDeadline limits the time that the process may take to exit after an interrupt. The caller must call the returned function
@@ -211,7 +181,7 @@ func (r *run) printFinalMessage(text string) {
 	told := make(chan struct{})
 	go func() {
 		defer close(told)
-		r.errors.printLine(text)
+		r.ledger.errors.printLine(text)
 	}()
 	select {
 	case <-told:

@@ -27,9 +27,9 @@ func TestAnInterruptEndsTheProcessWhateverHoldsItUp(t *testing.T) {
 				var stderr bytes.Buffer
 				code := -1
 				j := idle(&stderr)
-				j.factory = &cli.Factory{Exit: func(c int) { code = c }}
+				j.run.factory = &cli.Factory{Exit: func(c int) { code = c }}
 				ctx, interrupt := context.WithCancelCause(t.Context())
-				ended := j.startExitDeadline(ctx)
+				ended := j.run.startExitDeadline(ctx)
 				interrupt(cli.ErrInterrupted)
 				<-time.After(test.ends)
 				ended()
@@ -48,10 +48,10 @@ func TestAnInterruptEndsTheProcessThoughStandardErrorTakesNothing(t *testing.T) 
 		defer stuck.Close() // so that no goroutine outlives the synctest bubble
 		code := -1
 		j := idle(nil)
-		j.errors.out = unread
-		j.factory = &cli.Factory{Exit: func(c int) { code = c }}
+		j.ledger.errors.out = unread
+		j.run.factory = &cli.Factory{Exit: func(c int) { code = c }}
 		ctx, interrupt := context.WithCancelCause(t.Context())
-		ended := j.startExitDeadline(ctx)
+		ended := j.run.startExitDeadline(ctx)
 		interrupt(cli.ErrInterrupted)
 		<-time.After(forceExitAfter + lastMessageTimeout)
 		synctest.Wait()
@@ -68,8 +68,8 @@ func TestGivingUpNeedsTimeoutsAndASilenceOfAWholeDelivery(t *testing.T) {
 		j.stallTimeout = time.Minute
 		reading, giveUp := context.WithCancelCause(t.Context())
 		defer giveUp(nil)
-		j.abort = giveUp
-		w := &monitor{sink: j, ackedAt: time.Now()}
+		j.ledger.abort = giveUp
+		w := &monitor{sink: j.producerSink, ackedAt: time.Now()}
 		timeout := &omnibus.RecordError{Err: omnibus.ErrDeliveryTimeout}
 		look := func(after time.Duration, want bool, what string) {
 			t.Helper()

@@ -3,7 +3,6 @@ package produce
 import (
 	"io"
 
-	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/service"
 )
@@ -19,19 +18,6 @@ func (w *options) startObserving(f *cli.Factory) (stop func(), err error) {
 	}
 	w.observer = w.service.Server
 	return w.service.Close, nil
-}
-
-// watch shows the run's producer to those who observe it. rejected returns the number of records that Kafka has rejected, and
-// refusal why no record is accepted.
-func (r *run) watch(producer *omnibus.Producer, rejected func() int64, refusal func() error) {
-	r.observer.SetProducer(producer)
-	r.service.Watch(func() service.State {
-		state := service.State{Producer: producer, Rejected: rejected(), JournalErr: refusal()}
-		if r.sourceTrouble != nil {
-			state.SourceErr = r.sourceTrouble()
-		}
-		return state
-	})
 }
 
 // summaryOutput returns the writer for a summary, which is a warning unless the exit code is 0.

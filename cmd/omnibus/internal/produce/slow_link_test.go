@@ -71,7 +71,7 @@ func TestNoRecordExpiresOnASlowLink(t *testing.T) {
 				}
 				lines := (test.burst + 300*rate) / len(line) // 300 s of data
 				j := idle(io.Discard)
-				j.Topic, j.config, j.Flags.Quiet = "t", config, true
+				j.to.topic, j.to.config, j.display.flags.Quiet = "t", config, true
 				reader, err := test.input.Open(input.Sources{Stdin: strings.NewReader(strings.Repeat(test.line+"\n", lines)), RecordBytesMax: 2000})
 				if err != nil {
 					t.Fatal(err)

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/admin"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
@@ -51,8 +50,13 @@ type lineReader interface {
 
 // lineSource is the common part of the sources that take one record after another from a lineReader.
 type lineSource struct {
-	*run
 	lineReader
+	sink    recordSink
+	ledger  *ledger
+	restore *restore // nil unless the records are envelopes
+	// topic is empty if each record names its own. topics has those that were named.
+	topic  string
+	topics map[string]bool
 
 	// openSchemas is called last, because it may register schemas.
 	openSchemas func(ctx context.Context) error
@@ -60,31 +64,25 @@ type lineSource struct {
 	isTerminalClosed func() bool
 	// needsWholeFiles is set if the positions of a file's records depend on all of the files before it.
 	needsWholeFiles bool
-	// topics has the topics that records have named.
-	topics map[string]bool
+	// follows and printsAcks are --follow and -o.
+	follows, printsAcks bool
+	// isPaced is set if records may be taken so slowly that readAheadMax is a long time.
+	isPaced bool
 	// pacedBytes is the size of the keys, values and line ends of the accepted records, if isPaced.
 	pacedBytes atomic.Int64
 }
 
-func newLineSource(r *run) *lineSource {
-	return &lineSource{run: r, openSchemas: r.openSchemasForSending, topics: make(map[string]bool)}
-}
-
-func (r *run) openSchemasForSending(ctx context.Context) error {
-	return r.Schema.Open(ctx, r.factory, &r.Connect, r.Topic, &r.Input)
-}
-
 func (l *lineSource) read(ctx context.Context) {
 	if l.IsTerminal() {
-		l.errors.printLine("each line you type is a record; Ctrl-D at the beginning of a line ends the input")
+		l.ledger.errors.printLine("each line you type is a record; Ctrl-D at the beginning of a line ends the input")
 	}
 
-	usesFastPath := l.SupportsFastPath() && l.acks == nil && !l.isPaced()
+	usesFastPath := l.SupportsFastPath() && !l.printsAcks && !l.isPaced
 	for {
 		if usesFastPath && !l.sendBuffered(ctx) {
 			return
 		}
-		if l.stop.Load() || !l.sendNext(ctx) {
+		if l.ledger.stop.Load() || !l.sendNext(ctx) {
 			return
 		}
 	}
@@ -93,10 +91,10 @@ func (l *lineSource) read(ctx context.Context) {
 // sendBuffered sends the records that are already read, and reports whether to continue. It is a fast path: for records of
 // 100 bytes, the extra work in Next costs a fifth of the producer's time.
 func (l *lineSource) sendBuffered(ctx context.Context) bool {
-	to, stop := l.sink, &l.stop
+	to, stop := l.sink, &l.ledger.stop
 	for record := range l.BufferedRecords {
 		if record.Topic == "" {
-			record.Topic = l.Topic
+			record.Topic = l.topic
 		}
 		if !to.send(ctx, record) || stop.Load() {
 			return false
@@ -112,14 +110,20 @@ func (l *lineSource) sendNext(ctx context.Context) bool {
 		return l.handleReadError(ctx, err)
 	}
 
-	if l.Topic != "" {
-		record.Topic = l.Topic
+	if l.topic != "" {
+		record.Topic = l.topic
 	} else {
 		l.topics[record.Topic] = true
 	}
+	if err := l.restore.admit(ctx, record); err != nil {
+		l.ledger.countSkipped()
+		l.ledger.failAt(record.Tag, err.Error())
+		return false
+	}
+
 	more := l.sink.send(ctx, record)
-	if l.isPaced() {
-		l.pacedBytes.Store(int64(l.tally.bytes + l.recordsRead()))
+	if l.isPaced {
+		l.pacedBytes.Store(int64(l.ledger.bytes + l.ledger.recordsRead()))
 	}
 	return more
 }
@@ -127,13 +131,10 @@ func (l *lineSource) sendNext(ctx context.Context) bool {
 // readAheadMax is how far a reader's progress may be from its last record.
 const readAheadMax = 1 << 20
 
-// isPaced reports whether records may be taken so slowly that readAheadMax is a long time.
-func (l *lineSource) isPaced() bool { return l.limiter != nil || l.Flags.Sync }
-
 // Progress implements inputState. If isPaced, the size of the records estimates it.
 func (l *lineSource) Progress() (done, total int64) {
 	done, total = l.lineReader.Progress()
-	if l.isPaced() {
+	if l.isPaced {
 		done = min(max(l.pacedBytes.Load(), done-readAheadMax), done+readAheadMax, total)
 	}
 	return done, total
@@ -144,40 +145,37 @@ func (l *lineSource) Progress() (done, total int64) {
 func (l *lineSource) handleReadError(ctx context.Context, err error) bool {
 	if left, ok := errors.AsType[*input.SkippedError](err); ok {
 		if left.Letter.Raw {
-			return l.handleBadInput(left.Letter, left)
+			return l.ledger.handleBadInput(left.Letter, left)
 		}
-		l.tally.skipped++
-		l.tally.leftOut++
-		l.sink.writeDeadLetter(left.Letter)
+		l.ledger.countLeftOut()
+		l.ledger.writeDeadLetter(left.Letter)
 		return true
 	}
 	if bad, ok := errors.AsType[*input.BadInputError](err); ok {
-		l.tally.bad = badInputPlace{tag: bad.Tag, belowHeader: bad.Names != nil, endsFile: bad.EndsFile}
-		return l.handleBadInput(bad.DeadLetter(l.Topic, classBadInput), bad)
+		l.ledger.markBadPlace(badInputPlace{tag: bad.Tag, belowHeader: bad.Names != nil, endsFile: bad.EndsFile})
+		return l.ledger.handleBadInput(bad.DeadLetter(l.topic, classBadInput), bad)
 	}
 
 	if l.isHangUp(err) {
-		l.tally.interrupted = true
+		l.ledger.markInterrupted()
 		return false
 	}
 	if errors.Is(err, io.EOF) || ctx.Err() != nil {
 		return false
 	}
 
-	l.errors.printLine(err.Error())
-	if !errors.As(err, new(*text.ReadError)) || l.Follow { // the registry or the bookmark has failed, or the input has no other end
-		l.tally.fatal = true
+	l.ledger.errors.printLine(err.Error())
+	if !errors.As(err, new(*text.ReadError)) || l.follows { // the registry or the bookmark has failed, or the input has no other end
+		l.ledger.markFailed()
 		return false
 	}
 
-	l.tally.badInput = true
-	l.tally.unread = true
-	l.tally.bad = badInputPlace{endsFile: true}
+	l.ledger.markUnreadable()
 	if l.needsWholeFiles {
-		l.errors.printLine("stopped here: " + unreadFileAdvice(err))
+		l.ledger.errors.printLine("stopped here: " + unreadFileAdvice(err))
 		return false
 	}
-	return l.continueAfterBadInput()
+	return l.ledger.continueAfterBadInput()
 }
 
 // isHangUp reports whether a read has failed because its terminal was closed. A read that waits at that moment fails, and a later one
@@ -200,25 +198,31 @@ func unreadFileAdvice(err error) string {
 // streamSource reads files or standard input once, from the beginning.
 type streamSource struct {
 	*lineSource
-	reader *input.Reader
+	to      *destination
+	format  *input.Options
+	sources input.Sources
+	reader  *input.Reader
 	// warnsOfCutLine asks for a warning if the input ends in the middle of a line.
 	warnsOfCutLine bool
 }
 
-func newStreamSource(r *run) *streamSource { return &streamSource{lineSource: newLineSource(r)} }
+// signalDelay is input.Sources.SignalDelay.
+const signalDelay = 100 * time.Millisecond
 
 func (s *streamSource) open(ctx context.Context) error {
-	reader, err := s.Input.Open(input.Sources{
-		Files: s.Files, Stdin: s.factory.IO.In, Repeat: s.Repeat, SignalDelay: 100 * time.Millisecond,
-		RecordBytesMax: int(admin.IntSetting(s.config, "max.request.size")),
-	})
+	if err := s.restore.open(ctx, &s.sources); err != nil {
+		return err
+	}
+
+	s.sources.RecordBytesMax = int(s.to.setting("max.request.size"))
+	reader, err := s.format.Open(s.sources)
 	if err != nil {
 		return cli.UsageError(err)
 	}
 	s.use(reader)
 
-	if err := s.openDLQ(); err != nil {
-		return cli.UsageError(err)
+	if err := s.ledger.openDLQ(); err != nil {
+		return err
 	}
 	return s.openSchemas(ctx)
 }
@@ -233,18 +237,18 @@ func (s *streamSource) use(reader *input.Reader) {
 func (s *streamSource) read(ctx context.Context) {
 	s.lineSource.read(ctx)
 	if s.warnsOfCutLine && s.reader.UnterminatedLineTag() > 0 {
-		s.errors.printLine("the last line has no newline: if its writer was stopped, that record is incomplete")
+		s.ledger.errors.printLine("the last line has no newline: if its writer was stopped, that record is incomplete")
 	}
 }
 
 func (s *streamSource) finish(summary *Summary) error {
-	if s.Topic == "" {
+	if s.topic == "" {
 		summary.Topic = strings.Join(slices.Sorted(maps.Keys(s.topics)), ",")
 	}
-	if s.tally.lastTag > 0 && !summary.status.transactions {
-		summary.status.last = s.LocationOf(s.tally.lastTag).String()
+	if s.ledger.lastTag > 0 && !summary.status.transactions {
+		summary.status.last = s.LocationOf(s.ledger.lastTag).String()
 	}
-	summary.status.skipsLines = s.Input.SkipLines > 0
+	summary.status.skipsLines = s.format.SkipLines > 0
 	return nil
 }
 

@@ -73,6 +73,7 @@ type runStatus struct {
 	foundInLog                                    uint64 // not sent, because the topic has them after the bookmark
 	aborted                                       uint64 // by an aborted transaction
 	lostByJournal                                 bool   // stored records are missing from the journal
+	skippedEarlier                                bool   // an earlier run has skipped bad input, and no exit code has told that
 	transactions                                  bool   // --transaction was given
 	resumes                                       bool   // the next run continues where this one ended
 	last                                          string // place of the last accepted record, if the user has to continue after it
@@ -105,13 +106,12 @@ type PartitionSummary struct {
 
 // journalResult is what a journal has done. rejected and waiting include the records of earlier runs.
 type journalResult struct {
-	dir        string
-	stored     uint64
-	earlier    int64 // records that were in the journal at the start
-	rejected   uint64
-	waiting    int64
-	incomplete bool // records of earlier runs are missing
-	isPartial  bool // the input has further records, which were not read
+	dir       string
+	stored    uint64
+	earlier   int64 // records that were in the journal at the start
+	rejected  uint64
+	waiting   int64
+	isPartial bool // the input has further records, which were not read
 }
 
 // setEnd records how the reading has ended. A signal is the normal end of a followed input.

@@ -37,6 +37,8 @@ type storedJSON struct {
 	Waiting  int64  `json:"waiting"`
 	// LostByKafka is set if acknowledged records were found to be missing.
 	LostByKafka bool `json:"lost_by_kafka,omitempty"`
+	// LostByJournal is set if records of earlier runs are missing from the journal.
+	LostByJournal bool `json:"lost_by_journal,omitempty"`
 	// Created lists the topics that did not exist before the run.
 	Created []string `json:"created_topics,omitempty"`
 	*CopySummary
@@ -45,7 +47,7 @@ type storedJSON struct {
 func (s *Summary) storedJSON() storedJSON {
 	return storedJSON{
 		Read: s.Read, Skipped: s.Skipped, Stored: s.journal.stored, Earlier: s.journal.earlier, Rejected: s.journal.rejected,
-		Waiting: s.journal.waiting, LostByKafka: s.LostByKafka, Created: s.Created, CopySummary: s.CopySummary,
+		Waiting: s.journal.waiting, LostByKafka: s.LostByKafka, LostByJournal: s.status.lostByJournal, Created: s.Created, CopySummary: s.CopySummary,
 	}
 }
 

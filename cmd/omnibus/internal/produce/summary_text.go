@@ -158,7 +158,7 @@ func (s *Summary) storedText() string {
 	if s.journal.rejected > 0 {
 		text += fmt.Sprintf("; Kafka rejected %s (to export: %s)", cli.FormatCount(s.journal.rejected), cli.ExportRefusedCommand(s.journal.dir))
 	}
-	isAcked := !s.status.fatal && s.journal.rejected == 0 && !s.journal.incomplete && !s.LostByKafka
+	isAcked := !s.status.fatal && s.journal.rejected == 0 && !s.status.lostByJournal && !s.LostByKafka
 	switch {
 	case s.journal.waiting > 0:
 		text += fmt.Sprintf("; %s not sent yet: they stay for the next run", cli.FormatCount(uint64(s.journal.waiting)))
@@ -170,8 +170,11 @@ func (s *Summary) storedText() string {
 	if s.LostByKafka {
 		text += lostByKafkaText
 	}
-	if s.journal.incomplete {
+	if s.status.lostByJournal {
 		text += "; records of earlier runs are missing from the journal"
+	}
+	if s.status.skippedEarlier {
+		text += "; an earlier run has skipped bad input"
 	}
 	if s.status.stopped {
 		text += "; stopped at bad input, and the rest was not read: these records are stored, so send only the rest"

@@ -30,6 +30,7 @@ const transactionTimeout = 15 * time.Minute
 type transactionSink struct {
 	*producerSink
 	size      uint64 // records in each transaction; 0 for all records in one
+	id        string // the transactional id, unless the user has set one; may be empty
 	tx        *omnibus.Tx
 	pending   uint64 // records in tx
 	committed uint64
@@ -67,12 +68,12 @@ func configureTransactions(config *omnibus.Config, id string) {
 }
 
 func (t *transactionSink) connect(ctx context.Context) (*connect.Target, error) {
-	t.Connect.Sends = true
-	target, err := t.Connect.Open(ctx, t.factory, t.settings...)
+	t.to.flags.Sends = true
+	target, err := t.to.flags.Open(ctx, t.to.factory, t.to.settings...)
 	if err != nil {
 		return nil, err
 	}
-	configureTransactions(&target.Config, transactionalID(t.Topic, t.Files))
+	configureTransactions(&target.Config, t.id)
 	return target, nil
 }
 
@@ -81,14 +82,14 @@ func (t *transactionSink) send(ctx context.Context, record *omnibus.Record) bool
 		t.noteTimestamp(ctx, record)
 	}
 	if err := t.enqueue(ctx, record); err != nil { // the rejection ends the transaction
-		t.tally.skipped++
+		t.ledger.countSkipped()
 		t.stopAt(ctx, record.Tag, asSkipped(err))
 		return false
 	}
 
 	t.pending++
-	t.countAccepted(record)
-	if t.Flags.Sync && !t.awaitOutcome(ctx) {
+	t.ledger.countAccepted(record)
+	if t.isSync && !t.awaitOutcome(ctx) {
 		return false
 	}
 	return t.commitIfFull(ctx)
@@ -96,7 +97,7 @@ func (t *transactionSink) send(ctx context.Context, record *omnibus.Record) bool
 
 // enqueue waits for the rate limit, then enqueues a record in the open transaction. It begins one if there is none.
 func (t *transactionSink) enqueue(ctx context.Context, record *omnibus.Record) (err error) {
-	if err := t.throttle(ctx, record); err != nil {
+	if err := t.limiter.throttle(ctx, record); err != nil {
 		return err
 	}
 	if t.tx == nil {
@@ -109,9 +110,9 @@ func (t *transactionSink) enqueue(ctx context.Context, record *omnibus.Record) (
 
 // stopAt records that a failure has ended the reading at a record.
 func (t *transactionSink) stopAt(ctx context.Context, tag uint64, why string) {
-	t.tally.unread = true
+	t.ledger.markUnread()
 	if !cli.Interrupted(ctx) {
-		t.failAt(tag, why)
+		t.ledger.failAt(tag, why)
 	}
 }
 
@@ -150,7 +151,7 @@ func (t *transactionSink) commitIfFull(ctx context.Context) bool {
 	}
 	err := t.commit(ctx)
 	if err != nil {
-		t.stopAt(ctx, t.tally.lastTag, err.Error())
+		t.stopAt(ctx, t.ledger.lastTag, err.Error())
 	}
 	return err == nil
 }
@@ -162,14 +163,13 @@ func (t *transactionSink) drain(ctx context.Context) {
 
 // endTransaction commits the open transaction if it has all of its input. Otherwise it aborts it.
 func (t *transactionSink) endTransaction(ctx context.Context) {
-	partial := t.tally.stopped || t.tally.unread || t.tally.fatal || ctx.Err() != nil
+	partial := t.ledger.hasUnsentInput() || ctx.Err() != nil
 	if t.size == 0 && partial || t.unknown > 0 || t.aborted > 0 {
 		t.abortOpen(ctx)
 		return
 	}
 	if err := t.commit(context.WithoutCancel(ctx)); err != nil {
-		t.tally.fatal = true
-		t.errors.printLine(err.Error())
+		t.ledger.fail(err.Error())
 	}
 }
 

@@ -42,6 +42,14 @@ func (p part) other() part {
 	return key
 }
 
+// of returns the field of a record.
+func (p part) of(r *omnibus.Record) *[]byte {
+	if p == key {
+		return &r.Key
+	}
+	return &r.Value
+}
+
 func (p part) headerName() string {
 	if p == key {
 		return "__key_schema_id"
@@ -100,10 +108,7 @@ func findID(r *omnibus.Record, p part) (id schemaID, field *[]byte) {
 		break
 	}
 
-	field = &r.Value
-	if p == key {
-		field = &r.Key
-	}
+	field = p.of(r)
 	id = schemaID{part: p, number: numberIn(*field)}
 	if id.number == 0 {
 		return id, nil

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/omnibus-kafka/omnibus/registry"
@@ -66,7 +65,12 @@ func (t *Translator) chooseSubject(ctx context.Context, id schemaID, s *registry
 			return transfer{schema: s, from: v, subject: v.Subject}, t.checkIsID(ctx, id, data)
 		}
 	}
-	return transfer{schema: s, subject: t.target.Topic + suffix}, t.checkIsID(ctx, id, data)
+
+	borrowed := transfer{schema: s, subject: t.target.Topic + suffix, isBorrowed: true}
+	if len(versions) > 0 {
+		borrowed.from = versions[0]
+	}
+	return borrowed, t.checkIsID(ctx, id, data)
 }
 
 // isTypeName reports whether a subject, or its part after the topic, can be the full name of a record's type.
@@ -86,22 +90,6 @@ func (t *Translator) checkIsID(ctx context.Context, id schemaID, data []byte) er
 	}
 	return fmt.Errorf("the %[1]v begins like schema id %[2]v, which the source's registry does not have in %[3]s-%[1]v: "+
 		"add --translate both if %[1]vs have a schema, or --translate %[4]vs if they are binary", id.part, id, t.source.Topic, id.part.other())
-}
-
-// earlierVersions returns the versions that precede one in the source's subject, newest first.
-func (t *Translator) earlierVersions(ctx context.Context, v registry.SubjectVersion) ([]int, error) {
-	if v.Version <= 1 {
-		return nil, nil
-	}
-
-	versions, err := t.source.Registry.Versions(ctx, v.Subject)
-	if err != nil && !errors.Is(err, registry.ErrNotFound) { // all of its versions may be deleted
-		return nil, sourceError(err)
-	}
-	versions = slices.DeleteFunc(versions, func(version int) bool { return version >= v.Version })
-	slices.Sort(versions)
-	slices.Reverse(versions)
-	return versions, nil
 }
 
 func sourceError(err error) error { return fmt.Errorf("the source's %w", err) }

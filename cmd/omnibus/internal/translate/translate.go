@@ -2,7 +2,9 @@
 //
 //	translate.go  a record, and the ids that are known
 //	ids.go        where a record has its ids
+//	apicurio.go   ids that cannot be translated
 //	source.go     whether bytes are an id, and which subject it belongs to
+//	history.go    the versions of the source's subject
 //	target.go     the same schema in the target's registry
 //	options.go    the flags
 //
@@ -10,7 +12,9 @@
 //
 //  1. Only an id changes, and with it Protobuf's message indexes. The content is never encoded again.
 //  2. Binary data can begin like an id. If the source's registry cannot settle that, the user is asked.
-//  3. The versions of a subject are registered in the source's order, whichever of them a record has first.
+//  3. A version is registered only behind an older one of the source, or in an empty subject. All later ones follow it at once. So the
+//     target's latest version never becomes an older one, whichever of them a record has first.
+//  4. An id stays as it is only if both sides name the same registry, or the user has said so.
 package translate
 
 import (
@@ -53,11 +57,10 @@ type translation struct {
 	mayReorder bool
 }
 
-// New returns nil if ids stay as they are: both sides have the same registry or none, or the user has said so. It does not
-// connect. An error is a mistake in the flags.
+// New returns nil if there is nothing to do: both sides have the same registry, or the user has said to keep the ids. Without both
+// registries, the translator rejects each id. It does not connect. An error is a mistake in the flags.
 func New(source, target Side, o Options) (*Translator, error) {
 	hasBoth := source.Registry != nil && target.Registry != nil
-	hasNeither := source.Registry == nil && target.Registry == nil
 
 	switch {
 	case o.Register && o.Parts == None:
@@ -68,10 +71,28 @@ func New(source, target Side, o Options) (*Translator, error) {
 		return nil, errors.New("--register needs the registries of both sides: name them with --from-registry and --registry")
 	case o.Parts != Auto && !hasBoth:
 		return nil, fmt.Errorf("--translate %v needs the registries of both sides: name them with --from-registry and --registry", o.Parts)
-	case hasNeither, hasBoth && source.Registry.IsSame(target.Registry):
+	case hasBoth && source.Registry.IsSame(target.Registry) && !o.Register:
 		return nil, nil
 	}
 	return &Translator{source: source, target: target, options: o, known: make(map[schemaID]*translation)}, nil
+}
+
+// HasOtherRegistry reports whether a side names a registry that the other does not.
+func (t *Translator) HasOtherRegistry() bool {
+	if t == nil {
+		return false
+	}
+	from, to := t.source.Registry, t.target.Registry
+	if from == nil || to == nil {
+		return from != to
+	}
+	return !from.IsSame(to)
+}
+
+// NeedsLookAt reports whether Translate may change or reject a record. It is quick, because most topics have no ids.
+func (t *Translator) NeedsLookAt(r *omnibus.Record) bool {
+	beginsLikeID := func(data []byte) bool { return len(data) > 0 && data[0] == magicNumber }
+	return t != nil && (len(r.Headers) > 0 || beginsLikeID(r.Value) || beginsLikeID(r.Key))
 }
 
 // Translate replaces the ids of a record. It writes into the bytes of the key, the value and the headers. After an error the
@@ -113,9 +134,18 @@ func (e edit) apply() {
 }
 
 func (t *Translator) plan(ctx context.Context, r *omnibus.Record, p part) (edit, error) {
-	id, field := findID(r, p)
-	if field == nil || !t.options.Parts.includes(p) {
+	if !t.options.Parts.includes(p) {
 		return edit{}, nil
+	}
+	id, field := findID(r, p)
+	if field == nil {
+		return edit{}, t.checkNoApicurioID(r, p)
+	}
+
+	// Without any registry, nothing tells such a key from a number.
+	namesNoRegistry := t.source.Registry == nil && t.target.Registry == nil
+	if namesNoRegistry && p == key && !id.inHeader {
+		return edit{}, t.checkNoApicurioID(r, p)
 	}
 
 	found, err := t.translationOf(ctx, id, *field)
@@ -155,6 +185,10 @@ func (t *Translator) translationOf(ctx context.Context, id schemaID, data []byte
 
 // resolve asks both registries.
 func (t *Translator) resolve(ctx context.Context, id schemaID, data []byte) (*translation, error) {
+	if t.source.Registry == nil && t.target.Registry == nil {
+		return nil, fmt.Errorf("the %v begins like schema id %v, and in another cluster's registry that id means another schema: name both registries "+
+			"with --from-registry and --registry, or add --translate none if the clusters share one or the records have no schema", id.part, id)
+	}
 	if t.source.Registry == nil {
 		return nil, missingRegistryError(id, "source", "--from-registry")
 	}

@@ -258,14 +258,15 @@ func TestWithOneRegistryTheCopyAsks(t *testing.T) {
 	}
 }
 
-func TestIDsStayUnlessTheRegistriesDiffer(t *testing.T) {
+func TestIDsStayOnlyWithOneRegistryOrOnRequest(t *testing.T) {
 	t.Parallel()
 	source, target := newSides(t)
 	r := withValue(t, source.register("pay-value", avroRecord("Pay", "id", "cents")), payment)
 
 	neither, err := translate.New(translate.Side{}, translate.Side{}, translate.Options{})
 	must(t, err)
-	expectUnchanged(t, neither, r)
+	expectUnchanged(t, neither, r, "--from-registry and --registry", "--translate none")
+	expectUnchanged(t, neither, &omnibus.Record{Key: long(1_800_000_000_000), Value: []byte(payment)})
 	expectUnchanged(t, newTranslator(t, source, source, translate.Options{}), r)
 	expectUnchanged(t, newTranslator(t, source, target, translate.Options{Parts: translate.None}), r)
 }
@@ -282,7 +283,9 @@ func TestADryRunEndsAsTheRegistrationWould(t *testing.T) {
 		t.Errorf("it would register %v, and the target has %s", got, target.request(http.MethodGet, "/subjects", ""))
 	}
 
-	target.register("Money", &registry.Schema{Text: `"string"`})
+	source.request(http.MethodPut, "/config", `{"compatibility":"NONE"}`)
+	source.register("Money", &registry.Schema{Text: `"string"`})
+	target.register("Money", &registry.Schema{Text: kinds[0].money})
 	for _, o := range []translate.Options{dryRun, registering} {
 		expectUnchanged(t, newTranslator(t, source, target, o), withValue(t, order, kinds[0].json), "its reference Money", "incompatible")
 	}

@@ -1,0 +1,68 @@
+package produce
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/admin"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
+)
+
+// creationTimeout limits the request that finds out why a topic was not created.
+const creationTimeout = 5 * time.Second
+
+// destination is the cluster and the topic of a run.
+type destination struct {
+	// topic is empty if each record names its own.
+	topic    string
+	factory  *cli.Factory
+	flags    *connect.Flags
+	settings []connect.Setting // of the flags for sending
+
+	// These are set once the sink has connected. Source and sink may change config until the sink is open.
+	config  omnibus.Config
+	cluster string // its name for messages
+
+	// sourceMemory is what the source needs beyond memoryOverhead.
+	sourceMemory int64
+}
+
+// connectForSending reads the configuration for the cluster. more follows the settings of the flags.
+func (d *destination) connectForSending(ctx context.Context, more ...connect.Setting) (*connect.Target, error) {
+	return d.flags.OpenForProduce(ctx, d.factory, slices.Concat(d.settings, more)...)
+}
+
+// setting returns the effective value of a numeric setting.
+func (d *destination) setting(name string) int64 { return admin.IntSetting(d.config, name) }
+
+// tunesMemory reports whether the process's memory is the run's alone.
+func (d *destination) tunesMemory() bool { return d.factory.LimitMemory != nil && !d.flags.Embedded }
+
+// explainEnqueueError returns the cause of an error if a better one can be found, and else the error.
+func (d *destination) explainEnqueueError(ctx context.Context, topic string, err error) error {
+	switch {
+	case errors.Is(err, kerr.UnknownTopicOrPartition):
+		return cmp.Or(d.diagnoseTopic(ctx, admin.ExplainCreationFailure, topic), err)
+	case errors.Is(err, kerr.TopicAuthorizationFailed):
+		return cmp.Or(d.diagnoseTopic(ctx, admin.ExplainAccessDenied, topic), err)
+	}
+	return cmp.Or(loginFailure(err), err)
+}
+
+// diagnoseTopic asks the brokers why a topic is not available. It returns nil if they give no reason.
+func (d *destination) diagnoseTopic(ctx context.Context, ask func(context.Context, omnibus.Config, string) error, topic string) error {
+	ctx, cancel := context.WithTimeout(ctx, creationTimeout)
+	defer cancel()
+	if why := ask(ctx, d.config, topic); why != nil {
+		return fmt.Errorf("topic %s: %w", topic, why)
+	}
+	return nil
+}

@@ -1,0 +1,55 @@
+package produce
+
+import (
+	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/observe"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/service"
+)
+
+// display shows a run to those who watch it, at a terminal or as a service.
+type display struct {
+	factory *cli.Factory
+	flags   *Flags
+	ledger  *ledger
+	topic   string
+	// isEndless is set if a signal is the normal end of the run.
+	isEndless bool
+
+	acks     *ackPrinter      // nil without -o
+	service  *service.Service // nil unless the command runs as one
+	observer *observe.Server  // nil without --metrics and --live
+
+	sourceTrouble   func() error // why the source cannot be read at the moment; may be nil
+	warningsPrinted int          // of the source; one goroutine at a time prints them
+}
+
+// printNewWarnings prints the source's warnings while the user can still stop the run.
+func (d *display) printNewWarnings() {
+	for _, warning := range d.ledger.input.Warnings()[d.warningsPrinted:] {
+		d.ledger.errors.printLine(warning.Text)
+		d.warningsPrinted++
+	}
+}
+
+// inform prints a line that is no warning.
+func (d *display) inform(text string) { d.ledger.errors.printTo(d.factory.IO.Notes(), text) }
+
+// watchSource makes a service report the troubles of its source, also before there is a producer.
+func (d *display) watchSource(trouble func() error) {
+	d.sourceTrouble = trouble
+	d.service.Watch(func() service.State { return service.State{SourceErr: trouble()} })
+}
+
+// watch shows the run's producer to those who observe it. rejected returns the number of records that Kafka has rejected, and
+// refusal why no record is accepted.
+func (d *display) watch(producer *omnibus.Producer, rejected func() int64, refusal func() error) {
+	d.observer.SetProducer(producer)
+	d.service.Watch(func() service.State {
+		state := service.State{Producer: producer, Rejected: rejected(), JournalErr: refusal()}
+		if d.sourceTrouble != nil {
+			state.SourceErr = d.sourceTrouble()
+		}
+		return state
+	})
+}
