@@ -163,7 +163,7 @@ func TestWhatIsNoTextIsRefusedByItsName(t *testing.T) {
 		{wide(binary.LittleEndian, "上海 tea\n"), "line 1", "--encoding utf-16le"},
 		{wide(binary.BigEndian, "京都\n"), "line 1", "utf-16be"},
 		{"%PDF-1.7\n", "PDF", "--format raw"},
-		{"PAR1\x15\x04\x15", "Parquet", "JSON"},
+		{"PAR1\x15\x04\x15", "Parquet", "--format avro"},
 		{"Obj\x01\x04\x14avro.codec", "Avro", "--format avro"},
 		{"\x89PNG\r\n\x1a\n\x00", "png", "--format raw"},
 		{"\xff\xd8\xff\xe0\x00\x10JFIF", "jpeg", "--format raw"},

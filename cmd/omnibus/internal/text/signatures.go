@@ -25,6 +25,7 @@ type signature struct {
 const (
 	asCSV       = "save the sheet as CSV (UTF-8) and send that with --format csv"
 	convert     = "convert it to csv or to lines of JSON"
+	asAvro      = "convert it to an Avro container file, which keeps its types, and send that with --format avro; csv and JSON lose them"
 	oneRecord   = "send each file as one record with --format raw"
 	unpackFirst = "unpack it first, and send its contents"
 )
@@ -47,8 +48,8 @@ var signatures = []signature{
 	{257, "ustar", "a tar archive", "unpack it first: tar -xOf FILE | omnibus produce …; if its files were sent before, move it away or use --exclude"},
 	{0, "%PDF-", "a PDF", "extract its text first, or " + oneRecord},
 	{0, "{\\rtf1", "a document in RTF", "save it as plain text"},
-	{0, "PAR1\x15", "a Parquet file", convert},
-	{0, "PAR1\x1c", "a Parquet file", convert},
+	{0, "PAR1\x15", "a Parquet file", asAvro},
+	{0, "PAR1\x1c", "a Parquet file", asAvro},
 	{0, "Obj\x01", "an Avro file", "read it with --format avro"},
 	{0, "ORC\x08", "an ORC file", convert},
 	{0, "ORC\x0a", "an ORC file", convert},
