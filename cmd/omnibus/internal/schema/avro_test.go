@@ -104,6 +104,8 @@ func TestProduce_RejectsTextThatATypeReadsInTwoWays(t *testing.T) {
 	flags := " --register -q --value-schema " + w.file("v.avsc", visitTimes)
 	for i, test := range []struct{ flags, in, refusal, advised, want string }{
 		{"--format csv", "hash\n\\xdeadbeef\n", "could be hexadecimal", "--avro-json", `"hash":"\\xdeadbeef"`},
+		{"", `{"hash":"id\\x00\\xFFz"}`, "could be hexadecimal", "--avro-json", `"hash":"id\\x00\\xFFz"`},
+		{"", `{"hash":"\u0001\\xFF"}`, "", "", `\\xFF"`},
 		{"", `{"hash":"0xCAFE"}`, "could be hexadecimal", "--avro-json", `"hash":"0xCAFE"`},
 		{"--format csv", "clock\n93000\n", "without colons", "--avro-json", `"clock":"00:01:33"`},
 		{"--format csv", "clock\n093000\n", "without colons", "", ""},
