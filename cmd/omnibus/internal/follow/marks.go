@@ -98,6 +98,7 @@ func (r *reading) commit(m mark) {
 	s.Progress = m.progress
 	s.Stopped = false
 	r.drop(m.at, m.n)
+	r.records.ForgetBefore(m.at.Line)
 
 	if m.Sent.N > s.Seen.Len { // a scan has found a shorter copy meanwhile
 		r.follower.markStale(s.log)

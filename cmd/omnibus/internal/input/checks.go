@@ -95,7 +95,6 @@ var checks = [...]check{
 		"--skip-lines %d skips it or the title above it, and --csv-header reads the first row as the column names"},
 	{"other_header", wordyRow, func(r *Reader, _ []byte) bool { return hasOnlyWords(r.table.row.Fields) },
 		"the row at %s has only words, unlike the first row of data: if it is the header row of another table, pass the files as arguments instead of concatenating them"},
-	{"row_numbers", earlyRow, omitsMoreThanRowNumbers, "the first column has no name and was omitted, although it does not count the rows at %s: --csv-header --columns NAME keeps it"},
 	{"quotes_kept", unusualRow, func(r *Reader, _ []byte) bool {
 		return r.options.Quotes == "" && !r.options.Escapes && r.options.Format == "tsv" && slices.ContainsFunc(r.table.row.Fields, mayBeInQuotes)
 	}, "quotes around fields were kept, the first at %s: --quotes double removes them, and --quotes none treats them as data"},
@@ -120,7 +119,7 @@ var checks = [...]check{
 type checkState struct {
 	always, first scope // the sets of each record, and of a file's first one
 	isText        bool
-	refusesLines  bool // checkFirstLine applies
+	refusesLines  bool // checkFirstRecord applies
 	keyless       bool // --key has found nothing in some record
 
 	base    uint64 // Seq before the current file's first line

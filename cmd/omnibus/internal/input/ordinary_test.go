@@ -132,7 +132,6 @@ func TestReader_ReadsOrdinaryInput(t *testing.T) {
 		{"--format tsv", "1\t\"x\"\n2\t\"a \"\"b\"\"\"\n", `1=x ¶ 2=a "b"`, ""},
 		{"--format tsv", late + "1\t\"a \"\"b\"\"\"\n2\t\"two\nlines\"\n3\t\"Al\" Y\n", `1=a "b" ¶ 2=two` + "\n" + `lines ¶ 3="Al" Y`, ""},
 		{"--format csv", "A-1;15,40\n", "A-1=15,40", "other_separator"},
-		{objects, ",v\n0,a\n" + strings.Repeat("\n", 100) + "17,b\n", `{"v":"b"}`, "row_numbers"},
 		{objects, "n^v\n1^tea\n", `{"n^v":"1^tea"}`, "other_separator"},
 		{objects, "id name price\n1 tea 3\n", `{"id name price":"1 tea 3"}`, "other_separator"},
 		{objects, "first-name\nAnn\n", `{"first-name":"Ann"}`, ""},
@@ -286,7 +285,8 @@ func TestReader_RejectsARowThatContradictsTheEarlierOnes(t *testing.T) {
 	const numbers = objects + " --number-columns v"
 	afterSample := strings.Repeat("\n", 100)
 	for _, test := range []struct{ args, input, want string }{
-		{numbers, "n,v\n1,\"1.234,50\"\n" + afterSample + "2,1.234\n", "--decimal-sign ,"},
+		{objects, ",v\n0,a\n" + afterSample + "17,b\n", "--csv-header --columns index"},
+		{numbers, "n,v\n1,15.000\n" + afterSample + "2,7.100.000\n", "--decimal-sign ,"},
 		{numbers, "n,v\n1,-12.500\n" + afterSample + "2,\"3,2\"\n", "--decimal-sign ,"},
 		{objects, "n,v\n1,tea\n(1 row)\n", "footer"},
 		{"--format tsv", "0\tx\n1\t\"x\"\n", "--quotes double to remove them, or --quotes none"},

@@ -2,10 +2,12 @@ package input
 
 import (
 	"bytes"
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
-	"strconv"
+	"slices"
 	"strings"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/table"
@@ -44,8 +46,8 @@ func (r *Reader) isFirstRecord(piece *text.Line) bool {
 	return (isNewFile || !r.checked.begun) && !r.isBegun()
 }
 
-// checkFirstLine refuses a source whose first record shows that its lines are not records.
-func (r *Reader) checkFirstLine(piece *text.Line) error {
+// checkFirstRecord refuses a source whose first record suggests that its lines are not records, if the sample confirms it.
+func (r *Reader) checkFirstRecord(ctx context.Context, piece *text.Line) error {
 	const asItIs = "; --format lines sends the lines as they are"
 	o := r.options
 	line := bytes.TrimSpace(piece.Bytes)
@@ -54,14 +56,42 @@ func (r *Reader) checkFirstLine(piece *text.Line) error {
 	switch {
 	case endsAtNewlines && r.lines.IsUnterminated() && bytes.IndexByte(line, '\r') >= 0:
 		return refuse(`its lines end in carriage returns only, and would be one record: -D '\r' splits there` + asItIs)
-	case isJSONPrefix(line):
+	case isJSONPrefix(line) && text.ParsesAsJSON(r.sampleLines(ctx, piece, 1)):
 		return refuse("multi-line JSON begins at line %d, and would be cut into its lines: "+
 			"--format json makes a record of each value or array element, and --format raw of the whole file"+asItIs, piece.Number)
-	case o.KeySeparator != nil && isJSONPrefix(r.record.Key) && lenientDecoder(line).SkipValue() == nil:
+	case o.splitsJSON(line) && table.Most(r.sampleLines(ctx, piece, 0), o.splitsJSON):
 		return refuse("--key-separator would split a JSON value at line %d: "+
 			"choose a separator that no key contains, such as a tab, or extract the key from the JSON with --key; --format lines splits it there anyway", piece.Number)
 	}
 	return nil
+}
+
+// sampleLines returns the sample that begins with a piece. A pipe gets a short time for it, after the lines that are needed.
+func (r *Reader) sampleLines(ctx context.Context, piece *text.Line, needed int) [][]byte {
+	lines := [][]byte{piece.Bytes}
+	if j := r.joiner; j != nil && j.err != nil { // the next line has failed, or there is none
+		return lines
+	} else if j != nil && j.hasPending() {
+		lines = append(lines, j.piece.Bytes)
+	}
+
+	r.sampledSeq = piece.Seq
+	defer func() { r.sampledSeq = 0 }()
+	if r.pauses() {
+		_, _ = r.lines.Peek(ctx, needed, table.SampleBytes) // the next call of Next reports that ctx has ended
+
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, table.SamplePatience)
+		defer cancel()
+	}
+	ahead, _ := r.lines.Peek(ctx, table.SampleLines-1, table.SampleBytes) // it returns what has arrived
+	return append(lines, slices.DeleteFunc(ahead, isBlank)...)
+}
+
+// splitsJSON reports whether a line begins with a JSON value that has the key's separator within.
+func (o *Options) splitsJSON(line []byte) bool {
+	key, _, found := bytes.Cut(line, o.KeySeparator)
+	return o.KeySeparator != nil && found && isJSONPrefix(bytes.TrimSpace(key)) && lenientDecoder(line).SkipValue() == nil
 }
 
 // isJSONPrefix reports whether a line is the valid beginning of an object or an array, without its end.
@@ -76,15 +106,19 @@ func (t *csvParser) readSample() error {
 		return nil
 	}
 
+	if t.rows.HasIndex() && t.others.OmitsFirstColumn() {
+		if t.sourceErr = t.mapColumns(t.width); t.sourceErr != nil {
+			return t.sourceErr
+		}
+	}
+	t.punctuation = t.findOtherSeparator(sample)
 	ambiguous := t.others.LearnDecimalSigns(sample)
 	if t.begun || t.inherited { // a table goes on as it began
 		return nil
 	}
 
-	for _, err := range []error{t.checkSeparator(), t.checkHeaderRow(), t.checkRowNumbers(sample), ambiguous} {
-		if err != nil {
-			return &refusal{err.Error()}
-		}
+	if err := cmp.Or(t.checkSeparator(), t.rows.SplitNumbers(), t.checkHeaderRow(sample), ambiguous); err != nil {
+		return &refusal{err.Error()}
 	}
 	return nil
 }
@@ -92,7 +126,7 @@ func (t *csvParser) readSample() error {
 // checkSeparator returns an error if a separator that was only detected would cut cells.
 func (t *csvParser) checkSeparator() error {
 	d := t.rows.Dialect()
-	if other := t.otherSeparator(); other != "" && t.width > 1 {
+	if other := t.punctuation; other != "" && t.width > 1 {
 		return fmt.Errorf("its cells are separated by %q, and would be split at %q: add --field-separator '%[1]s', or --field-separator '%[2]s' to split there",
 			other, d.Separator)
 	}
@@ -109,8 +143,8 @@ func (t *csvParser) checkSeparator() error {
 	return nil
 }
 
-// otherSeparator returns the punctuation between the words of the names and of the current row, if that is more than the separator.
-func (t *csvParser) otherSeparator() string {
+// findOtherSeparator returns the punctuation between the words of the names and of the sample's rows, if that is more than the separator.
+func (t *csvParser) findOtherSeparator(sample []table.Row) string {
 	names := t.rows.HeaderRow()
 	other := table.LikelySeparator(names)
 	if other == "" && t.width == 1 && bytes.Count(names, []byte(" ")) > 1 {
@@ -123,18 +157,22 @@ func (t *csvParser) otherSeparator() string {
 	}
 
 	isMore := strings.Trim(other, separator) != "" && (t.width == 1 || strings.Contains(other, separator))
-	if !isMore || t.options.FieldSeparator != nil || bytes.Count(t.row.Bytes, []byte(other)) < bytes.Count(names, []byte(other)) {
+	hasIt := func(row table.Row) bool {
+		return bytes.Count(row.Bytes, []byte(other)) >= bytes.Count(names, []byte(other))
+	}
+	if !isMore || t.options.FieldSeparator != nil || !table.Most(sample, hasIt) {
 		return ""
 	}
 	return other
 }
 
-// isSeparatorWithSign reports whether punctuation is the separator and a sign that belongs to the cell beside it, as in "id,$amount".
+// isSeparatorWithSign reports whether punctuation is the separator and a sign that belongs to the cell beside it, as in "id,$amount" or
+// "No.,Name".
 func isSeparatorWithSign(punctuation, separator string) bool {
-	const signs = "$€£¥%#@+-"
+	const signs = "$€£¥%#@+-."
 	before, after, found := strings.Cut(punctuation, separator)
 	isOnOneSide := before == "" || after == ""
-	return found && isOnOneSide && strings.Trim(before+after, signs) == ""
+	return found && isOnOneSide && strings.Trim(before, signs+")?!°") == "" && strings.Trim(after, signs) == ""
 }
 
 // guessesHeader reports whether the first row counts as names only because they are needed.
@@ -143,7 +181,7 @@ func (t *csvParser) guessesHeader() bool {
 }
 
 // checkHeaderRow returns an error if a row of data would be the names, or the names would be a record.
-func (t *csvParser) checkHeaderRow() error {
+func (t *csvParser) checkHeaderRow(sample []table.Row) error {
 	names := t.rows.ColumnNames()
 	if !t.options.needsHeaderRow() && names.AreMostlyIn(t.row.Fields) {
 		return fmt.Errorf("line %d has the names of --columns, and would be a record: add --csv-header, or choose other names if it is data", t.row.Number)
@@ -152,13 +190,25 @@ func (t *csvParser) checkHeaderRow() error {
 		return nil
 	}
 
-	for i, name := range names[:min(len(names), len(t.row.Fields), comparedColumnsMax)] {
-		if isNeverName(name) && shapeOf([]byte(name)) == shapeOf(t.row.Fields[i].Text) {
+	for i, name := range names[:min(len(names), comparedColumnsMax)] {
+		if isNeverName(name) && isLikeColumn(name, sample, i) {
 			return fmt.Errorf("the first row is not a header row, because %.40q is like the cell below it: "+
 				"name the columns with --columns, or add --csv-header if these are the column names", name)
 		}
 	}
 	return nil
+}
+
+// isLikeColumn reports whether a name has the shape of the cells below it that are not empty.
+func isLikeColumn(name string, sample []table.Row, column int) bool {
+	var shapes []string
+	for _, row := range sample {
+		if cell := row.Fields[column].Text; len(cell) > 0 {
+			shapes = append(shapes, shapeOf(cell))
+		}
+	}
+	own := shapeOf([]byte(name))
+	return table.Most(shapes, func(shape string) bool { return shape == own })
 }
 
 // isNeverName reports whether a cell is a time, a hash or an address. A name may mention an address among its words.
@@ -170,31 +220,4 @@ func isNeverName(cell string) bool {
 		return !strings.Contains(cell, " ")
 	}
 	return false
-}
-
-// checkRowNumbers returns an error if the unnamed first column, which is left out, has numbers that do not count the rows. pandas counts
-// from 0 and R from 1, and both begin again where files were concatenated.
-func (t *csvParser) checkRowNumbers(sample []table.Row) error {
-	if !t.others.OmitsFirstColumn() {
-		return nil
-	}
-
-	var last, lastLine uint64
-	for _, row := range sample {
-		cell := row.Fields[0].Text
-		n, err := strconv.ParseUint(string(cell), 10, 64)
-		if errors.Is(err, strconv.ErrSyntax) { // it is empty, or bad input
-			continue
-		}
-
-		// Rows that do not fit are not in the sample, but were counted.
-		follows := n > last && n-last <= row.Number-max(lastLine, t.namesAt)
-		if n > 1 && !follows {
-			return fmt.Errorf("the first column has no name and would be left out, but %.40s in line %d does not count the rows: "+
-				"--csv-header --columns NAME keeps it, and --json-columns with the other columns leaves it out", cell, row.Number)
-		}
-		last = n
-		lastLine = row.Number
-	}
-	return nil
 }

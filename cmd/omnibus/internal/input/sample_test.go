@@ -28,7 +28,8 @@ func TestReader_SendsNothingOfWhatItWouldMisread(t *testing.T) {
 		{"-K ,", "[1,2],v\n", remedies{"--format lines": "[1=2],v"}},
 		{"", "a\rb\r", remedies{`-D \r`: "a", "--format lines": "a\rb\r"}},
 
-		{objects, ",v\n0,a\n1,b\n977,c\n", remedies{"--csv-header --columns NAME": `{"NAME":"0","v":"a"}`}},
+		{objects, "n,v\n1,25,\n3,75,\n", remedies{"--field-separator ,": `{"n":"1","v":"25"}`}},
+		{objects + " --csv-header", "Stock\nn;v\n1;tea\n", remedies{"--skip-lines 1": tea}},
 		{objects, "n|^v\n1|^tea\n", remedies{"--field-separator |^": tea, "--field-separator |": `{"n":"1","^v":"^tea"}`}},
 		{"--format tsv --value-column 1", "59.33,18.07\n", remedies{"--field-separator ,": "59.33", `--field-separator \t`: "59.33,18.07"}},
 		{objects, "ann,ann@example.org\nbob,b@example.com\n", remedies{"--csv-header": `{"ann":"bob","ann@example.org":"b@example.com"}`}},
@@ -39,7 +40,7 @@ func TestReader_SendsNothingOfWhatItWouldMisread(t *testing.T) {
 		{objects, "n,v,n\n1,tea,2\n", remedies{"--csv-header --columns ,,NAME": `{"n":"1","v":"tea","NAME":"2"}`}},
 		{objects + " --number-columns v", "n;v\n1;5\n2;1.375\n", remedies{"--decimal-sign ,": `{"n":"1","v":5}`}},
 		{objects + " --number-columns v", "n;v\n1;0.5\n2;0,5\n3;1.375\n", remedies{"--decimal-sign .": `{"n":"1","v":0.5}`}},
-		{objects + " --number-columns v", "n,v\n1,12.500\n2,\"3,2\"\n", remedies{"--decimal-sign ,": `{"n":"1","v":12500}`}},
+		{objects + " --number-columns v", "n,v\n1,12.500\n2,\"3,2\"\n3,0.5\n", remedies{"--decimal-sign ,": `{"n":"1","v":12500}`}},
 
 		{objects, "Statement\nof March\nof Example Ltd\n\n" + statement, remedies{"--skip-lines 4": payment}},
 		{objects, "Statement,,\nof March,,\nof Example Ltd,,\n,,\n" + statement, remedies{"--skip-lines 4": payment}},
@@ -79,7 +80,7 @@ func TestReader_ReadsWhatTheSampleShows(t *testing.T) {
 		problem     string // a part of the only one
 	}{
 		{objects, "n,v\n1,tea,\nn,v\n,\n1,tea,\n", tea + " ¶ " + tea, ""},
-		{objects, "n,v\n2,1,\n1,tea\n", tea, ":2: the row has 3 fields"},
+		{objects, "n,v\n2,1,\n1,tea\n1,tea\n", tea + " ¶ " + tea, ":2: the row has 3 fields"},
 		{objects, "n,v\n1,tea,\n2,1,,\n", tea, ":3: the row has 4 fields"},
 		{objects + " --csv-header --pad-rows --columns ,,", "n,v\n1,tea\n1,tea,\n", tea + " ¶ " + tea, ""},
 		{"--format csv", "k,v\nk,1,\n", "k=v", ":2: the row has 3 fields"},
@@ -130,7 +131,7 @@ func TestReader_ReadsWhatTheSampleShows(t *testing.T) {
 }
 
 func TestReader_GoesOnWithTheFileAfterARefusedOne(t *testing.T) {
-	files := []string{written(t, "a", []byte("title\na\n")), written(t, "b", []byte("title\n{\n1\n}\n")), written(t, "c", []byte("title\nc\nd\n"))}
+	files := []string{written(t, "a", []byte("title\na\n")), written(t, "b", []byte("title\n[\n1\n]\n")), written(t, "c", []byte("title\nc\nd\n"))}
 	got := all(t, open(t, Sources{Files: files}, "--skip-lines", "1"))
 	compare(t, "three files", got, []string{v("a"), "read " + files[1] + ": multi-line JSON begins at line 2", v("c"), v("d")})
 }
@@ -197,6 +198,10 @@ func TestStream_DecidesTheSameAfterARestartAtAnyLine(t *testing.T) {
 	for content, want := range map[string]string{
 		"n;v\na;1,375;\nb;0,5;\nc;2.250;\n": `{"n":"a","v":1.375} {"n":"b","v":0.5} {"n":"c","v":2250}`,
 		"n;v\na;1\nb;1;\nc;2;\n":            `{"n":"a","v":1} bad bad`,
+
+		"n,v\na,15.000\nb,\"0,5\"\nc,1.250\n": `{"n":"a","v":15000} {"n":"b","v":0.5} {"n":"c","v":1250}`,
+		",v\n4,1\n5,2\n6,3\n":                 `{"index":"4","v":1} {"index":"5","v":2} {"index":"6","v":3}`,
+		",v\n1,1\n2,2\n1,3\n":                 `{"v":1} {"v":2} {"v":3}`,
 	} {
 		whole, first, _ := readStream(t, Stream{}, content, args)
 		if strings.Join(whole, " ") != want {
@@ -218,7 +223,7 @@ func TestStream_DecidesTheSameAfterARestartAtAnyLine(t *testing.T) {
 }
 
 func TestStream_RefusesOnlyAFileThatWasNotBegun(t *testing.T) {
-	for args, content := range map[string]string{"": "{\n1\n}\n", objects: ",v\n17,a\n99,b\n"} {
+	for args, content := range map[string]string{"": "[\n1\n]\n", objects: "a,2026-03-02\nb,2026-03-03\nc,2026-03-04\n"} {
 		_, r, err := readStream(t, Stream{}, content, args)
 		if !errors.As(err, new(*text.ReadError)) || r.FinishedLines() != 0 {
 			t.Errorf("%q: %v, with %d finished lines; want a refusal and none", content, err, r.FinishedLines())

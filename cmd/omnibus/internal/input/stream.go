@@ -5,6 +5,8 @@ import (
 	"errors"
 	"hash/crc32"
 	"io"
+	"slices"
+	"sort"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/table"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
@@ -57,15 +59,22 @@ var errGrowing = errors.New("the rest is not written yet")
 // streamState is what a Reader knows of its Stream.
 type streamState struct {
 	*Stream
-	source  *source
-	tables  []tableFrom
-	unended Unended // of this reading
+	source       *source
+	tables       []tableFrom
+	firstColumns []firstColumnAfter
+	unended      Unended // of this reading
 }
 
 // tableFrom is a table's preamble, and the tag from which it holds.
 type tableFrom struct {
 	tag      uint64
 	preamble *table.Preamble
+}
+
+// firstColumnAfter is the state of a table's unnamed first column after the row with a tag.
+type firstColumnAfter struct {
+	tag uint64
+	table.FirstColumn
 }
 
 // Read implements io.Reader.
@@ -107,6 +116,9 @@ func (r *Reader) tableConfig(parser *csvParser) *table.FollowConfig {
 		if p.Inherited && s.Finished == 0 {
 			r.note(noteKept, tag)
 		}
+	}
+	config.OnFirstColumn = func(tag uint64, c table.FirstColumn) {
+		s.firstColumns = append(s.firstColumns, firstColumnAfter{tag, c})
 	}
 	return config
 }
@@ -156,6 +168,8 @@ func (r *Reader) FinishedLines() uint64 {
 
 	next := r.lines.Count() + 1
 	switch {
+	case r.sampledSeq > 0:
+		next = r.sampledSeq
 	case r.joiner != nil && r.joiner.hasPending():
 		next = r.joiner.piece.Seq
 	case r.HasOpenRow():
@@ -193,7 +207,24 @@ func (r *Reader) PreambleAfter(line uint64) Preamble {
 			}
 		}
 	}
+
+	if n := r.stream.countedRows(line); n > 0 && p.Table != nil {
+		counted := *p.Table
+		counted.FirstColumn = new(r.stream.firstColumns[n-1].FirstColumn)
+		p.Table = &counted
+	}
 	return p
+}
+
+// countedRows returns the number of firstColumns up to a line.
+func (s *streamState) countedRows(line uint64) int {
+	return sort.Search(len(s.firstColumns), func(i int) bool { return s.firstColumns[i].tag > s.Offset+line })
+}
+
+// ForgetBefore releases what PreambleAfter needs only for the lines before this one.
+func (r *Reader) ForgetBefore(line uint64) {
+	s := r.stream
+	s.firstColumns = slices.Delete(s.firstColumns, 0, max(s.countedRows(line)-1, 0))
 }
 
 // CheckIsText returns an error if the options cannot read a decompressed text, such as a workbook.

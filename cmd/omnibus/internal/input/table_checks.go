@@ -52,7 +52,7 @@ func (t *csvParser) scopeOfRow() (at scope) {
 
 // hasOtherSeparator reports whether the format's usual separator fits too, or the only column seems to have several.
 func hasOtherSeparator(r *Reader, _ []byte) bool {
-	return r.table.rows.Dialect().Contested || r.table.otherSeparator() != ""
+	return r.table.rows.Dialect().Contested || r.table.punctuation != ""
 }
 
 func isValue(cell []byte) bool { return table.KindOf(cell) == 'n' || table.KindOf(cell) == 't' }
@@ -162,20 +162,6 @@ func (t *csvParser) isLikeFirstRow() bool {
 		}
 	}
 	return hasOnlyWords(t.row.Fields)
-}
-
-// omitsMoreThanRowNumbers reports whether an unnamed first column is not the row's number. It is for the rows that came too late for the
-// sample.
-func omitsMoreThanRowNumbers(r *Reader, _ []byte) bool {
-	t := r.table
-	cell := t.row.Fields[0].Text
-	if !t.others.OmitsFirstColumn() || len(cell) == 0 {
-		return false
-	}
-
-	n, err := strconv.Atoi(string(cell))
-	countsRows := n == t.count || n == t.count-1
-	return err != nil || !countsRows
 }
 
 // mayBeInQuotes reports whether a field has kept a quote at its beginning that a spreadsheet might have written.

@@ -45,6 +45,8 @@ type Columns struct {
 	TypeOf   func(name string) CellType
 	// Key is the index of the key's column, from 0. -1 means none.
 	Key int
+	// HasIndex is Reader.HasIndex.
+	HasIndex bool
 }
 
 // CellType is the type that a cell gets in a JSON object. Bookmarks store these numbers.
@@ -112,7 +114,6 @@ type column struct {
 	prefix  []byte // what precedes the cell in an object of texts, from the end of the previous cell
 	form    CellType
 	numbers numberFormat
-	signs   commaTableSigns
 }
 
 // NewRowMapper finds the columns in the first row. If names is nil, columns can only be given by number. separator is the separator
@@ -130,7 +131,7 @@ func (c *Columns) NewRowMapper(names ColumnNames, count int, separator string) (
 		}
 		r.timestamp.name = c.Timestamp
 		if names != nil {
-			r.timestamp.name = names[r.timestamp.index]
+			r.timestamp.name = names.nameOf(r.timestamp.index)
 		}
 	}
 	for _, text := range c.Headers {
@@ -194,6 +195,11 @@ func (r *RowMapper) mapJSONFields(names ColumnNames) error {
 	}
 	seen := make(map[string]int)
 	for i, name := range names {
+		isWanted := chosen[i] || numeric[i] || (r.columns.HasIndex && !r.usesColumn(i))
+		if isWanted {
+			name = names.nameOf(i)
+		}
+
 		switch other, twice := seen[name]; {
 		case len(chosen) > 0 && !chosen[i]:
 			if numeric[i] {

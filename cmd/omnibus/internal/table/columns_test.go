@@ -63,8 +63,8 @@ func TestWhatARowBecomes(t *testing.T) {
 		{Columns{JSON: true}, "a||", "1||", `{"a":"1"}`, ""},
 		{Columns{JSON: true}, "a||", "1||x", "", `column 3 has "x" here, but has no name`},
 		{Columns{JSON: true, Key: -1}, "|a", "0|x", `{"a":"x"}`, ""}, // the first column has the row number
-		{Columns{JSON: true, Key: -1}, "|a", "Mazda|x", "", `column 1 has "Mazda" here, but has no name: --key-column 1 sends it`},
-		{Columns{JSON: true, JSONColumns: []string{"1", "2"}, Key: -1}, "|a", "0|x", "", `column 1 has "0" here, but has no name`},
+		{Columns{JSON: true, Key: -1, HasIndex: true}, "|a", "Mazda|x", `{"index":"Mazda","a":"x"}`, ""},
+		{Columns{JSON: true, JSONColumns: []string{"1", "2"}, Key: -1}, "|a", "0|x", `{"index":"0","a":"x"}`, ""},
 		{Columns{JSON: true, Timestamp: "1", Key: -1}, "|a", "2026-11-22T19:00:00Z|x", `{"a":"x"} @2026-11-22T19:00:00Z`, ""},
 		{Columns{JSON: true}, "|a", "Mazda|x", `{"a":"x"}`, ""}, // the first column is the key
 		{Columns{JSON: true}, "price|a|price", "1|2|3", "", `columns 1 and 3 are both named "price"`},

@@ -11,8 +11,11 @@ import (
 
 // A number such as 1.375 has the decimal sign that the other numbers of its column show, in the sample or in earlier rows.
 
-// DecimalSigns has the signs that the numbers of each column have shown, by its name: ".", ",", or both.
+// DecimalSigns has the signs that the numbers of each column have shown, by its name: ".", ",", both, or assumedPoint.
 type DecimalSigns map[string]string
+
+// assumedPoint stands for a column that has shown no sign, but whose numbers were sent as if it had shown a point.
+const assumedPoint = "assumed"
 
 // shownSign returns the decimal sign that a cell shows beyond doubt if it is a number, or "".
 func shownSign(cell []byte) string {
@@ -46,24 +49,51 @@ func (c *column) holdsNumbers() bool {
 	return c.form == Number || c.form == Any || c.form.has(OrNumber)
 }
 
-// learnDecimalSign records the sign that a cell shows.
-func (r *RowMapper) learnDecimalSign(field *column, cell []byte) {
-	if r.columns.DecimalSign != "" {
-		return
+// newSign returns the decimal sign of a number if the column has not shown it before, or else "".
+func (n *numberFormat) newSign(cell []byte) string {
+	if n.decimalSign != "" {
+		return ""
 	}
 
 	sign := shownSign(cell)
-	if sign == "" || strings.Contains(field.numbers.shown, sign) {
-		return
+	if sign == "" || strings.Contains(n.shown, sign) || !isNumberWithSign(cell, sign) {
+		return ""
 	}
-	if _, notNumber := (&numberFormat{decimalSign: sign}).append(nil, cell); notNumber != nil {
+	return sign
+}
+
+// learnDecimalSign records a result of newSign, or assumedPoint. A sign that is shown replaces the assumption.
+func (r *RowMapper) learnDecimalSign(field *column, sign string) {
+	if sign == "" {
 		return
 	}
 
-	field.numbers.shown += sign
+	field.numbers.shown = strings.TrimPrefix(field.numbers.shown, assumedPoint) + sign
 	if r.onDecimalSign != nil {
 		r.onDecimalSign(field.name, field.numbers.shown)
 	}
+}
+
+// checkDecimalSign learns from a cell that is about to be sent. It returns an error if the cell shows that earlier ones were misread.
+func (r *RowMapper) checkDecimalSign(field *column, cell []byte) error {
+	n := &field.numbers
+	sign := n.newSign(cell)
+	if sign == "," && n.shown == assumedPoint {
+		return cli.BadInput("with "+quoteCell(cell)+", the column has both a decimal comma and a point that is read as a decimal sign",
+			"specify --decimal-sign , if points separate thousands, and check any rows that were already sent")
+	}
+
+	hasNoSign := sign == "" && n.shown == "" && n.decimalSign == ""
+	if hasNoSign && n.assumesPoint() && hasAmbiguousPoint(cell) {
+		sign = assumedPoint
+	}
+	r.learnDecimalSign(field, sign)
+	return nil
+}
+
+// hasAmbiguousPoint reports whether a cell is a number such as 1.375.
+func hasAmbiguousPoint(cell []byte) bool {
+	return bytes.IndexByte(cell, '.') >= 0 && hasThousandsSeparators(strings.Trim(string(cell), " +-()"), ".")
 }
 
 // ShareDecimalSigns makes the mapper use the signs that the reader knows from earlier parts of the table, and tell it of new ones.
@@ -85,7 +115,7 @@ func (r *RowMapper) LearnDecimalSigns(sample []Row) (ambiguous error) {
 
 		for _, row := range sample {
 			if cell := row.Fields[field.index]; !r.isNull(cell) {
-				r.learnDecimalSign(field, cell.Text)
+				r.learnDecimalSign(field, field.numbers.newSign(cell.Text))
 			}
 		}
 		if ambiguous == nil {
@@ -97,7 +127,6 @@ func (r *RowMapper) LearnDecimalSigns(sample []Row) (ambiguous error) {
 
 // findAmbiguousNumber returns the error of the column's first cell that needs --decimal-sign.
 func (r *RowMapper) findAmbiguousNumber(field *column, sample []Row) error {
-	var seen commaTableSigns
 	for _, row := range sample {
 		cell := row.Fields[field.index]
 		isNumber := field.form == Number || field.numbers.differsFromJSON(cell.Text)
@@ -106,12 +135,8 @@ func (r *RowMapper) findAmbiguousNumber(field *column, sample []Row) error {
 		}
 
 		digits, _ := number.CutSign(strings.TrimSpace(string(cell.Text)))
-		err := seen.add(&field.numbers, cell.Text)
 		if field.numbers.decimalSignOf(digits) == "" {
-			err = errAmbiguousNumber(cell.Text)
-		}
-		if err != nil {
-			return cli.PrefixError(fmt.Sprintf("in line %d under %q, ", row.Number, field.name), err)
+			return cli.PrefixError(fmt.Sprintf("in line %d under %q, ", row.Number, field.name), errAmbiguousNumber(cell.Text))
 		}
 	}
 	return nil
@@ -119,28 +144,4 @@ func (r *RowMapper) findAmbiguousNumber(field *column, sample []Row) error {
 
 func errAmbiguousNumber(cell []byte) error {
 	return cli.BadInput("the separator in "+quoteCell(cell)+" could be a decimal sign or a thousands separator", "specify --decimal-sign . or --decimal-sign ,")
-}
-
-// commaTableSigns is what the numbers of a column have shown in a table whose cells are separated by commas. There, 1.234 counts as a
-// fraction.
-type commaTableSigns struct{ comma, ambiguousPoint bool }
-
-// add returns an error if the column has both a decimal comma and a number such as 1.234, which then may be a whole one.
-func (s *commaTableSigns) add(n *numberFormat, cell []byte) error {
-	if !n.commas || n.decimalSign != "" {
-		return nil
-	}
-
-	now := *s
-	if bytes.IndexByte(cell, ',') >= 0 {
-		now.comma = now.comma || n.decimalSignOf(string(cell)) == ","
-	} else if !now.ambiguousPoint && len(cell) > 4 && cell[len(cell)-4] == '.' {
-		now.ambiguousPoint = hasThousandsSeparators(strings.TrimLeft(string(cell), " +-"), ".")
-	}
-	if now.comma && now.ambiguousPoint {
-		return cli.BadInput("with "+quoteCell(cell)+", the column has both a decimal comma and a point that is read as a decimal sign",
-			"specify --decimal-sign , if points separate thousands, and check any rows that were already sent")
-	}
-	*s = now
-	return nil
 }

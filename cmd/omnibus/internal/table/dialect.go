@@ -55,7 +55,7 @@ func (c *ReaderConfig) dialect(separator string) Dialect {
 // decides, the whole one does too.
 func decideDialect(c *ReaderConfig, s sample) (d Dialect, err error) {
 	if c.Header {
-		if err := cmp.Or(checkIsTable(c, s.lines[0]), checkRowsInQuotes(c, s)); err != nil {
+		if err := cmp.Or(checkIsTable(c, s), checkRowsInQuotes(c, s)); err != nil {
 			return d, err
 		}
 	}

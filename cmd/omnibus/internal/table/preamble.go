@@ -33,6 +33,8 @@ type Preamble struct {
 	Surplus *int `json:"surplus,omitempty"`
 	// DecimalSigns are those that the rows have shown.
 	DecimalSigns DecimalSigns `json:"decimal_signs,omitempty"`
+	// FirstColumn is nil if that column has a name, and in the preambles of versions that did not store it.
+	FirstColumn *FirstColumn `json:"first_column,omitempty"`
 }
 
 // FollowConfig makes the only source a part of a table whose other parts are read by other Readers.
@@ -45,6 +47,8 @@ type FollowConfig struct {
 	IsNames func(first []Field) bool
 	// OnPreamble is called with the Preamble of each source, and the Seq of the line from which it holds.
 	OnPreamble func(first uint64, p *Preamble)
+	// OnFirstColumn is called with Preamble.FirstColumn after the row with a Seq. It changes with each row, so OnPreamble is not called for it.
+	OnFirstColumn func(seq uint64, c FirstColumn)
 }
 
 // dialect returns the stored dialect. Flags hold against it.
@@ -75,6 +79,9 @@ func (r *Reader) savePreamble(inherited bool) {
 	if r.config.Header || r.config.Follow.IsNames(r.row.Fields) {
 		p.Names = r.row.texts()
 	}
+	if ColumnNamesOf(r.row.Fields).beginUnnamed() || r.source.columns.beginUnnamed() {
+		p.FirstColumn = new(r.source.first)
+	}
 	r.save(r.source.baseSeq+1, p)
 }
 
@@ -99,6 +106,9 @@ func (r *Reader) saveFindings() {
 		p := *r.earlier
 		p.Surplus = new(r.source.surplus)
 		p.DecimalSigns = r.source.decimalSigns
+		if r.source.columns.beginUnnamed() {
+			p.FirstColumn = new(r.source.first)
+		}
 		r.save(r.row.Seq, p)
 	}
 }
@@ -180,6 +190,14 @@ func (r *Reader) useEarlierDialect() {
 	r.splitter.Dialect = r.earlier.dialect(&r.config)
 	r.source.decimalSigns = r.earlier.DecimalSigns
 	r.source.decided = true
+	if surplus := r.earlier.Surplus; surplus != nil {
+		r.source.earlierSurplus = *surplus
+	}
+
+	r.source.first = FirstColumn{AnyStart: true}
+	if first := r.earlier.FirstColumn; first != nil {
+		r.source.first = *first
+	}
 }
 
 // insertFirstRow makes fields the current row, and keeps line for the next one.

@@ -39,6 +39,8 @@ type ReaderConfig struct {
 	HeaderGiven bool
 	// Names names the columns. With Header they replace the names of the first row, as ColumnNames.Renamed does.
 	Names []string
+	// DecimalSign is Columns.DecimalSign.
+	DecimalSign string
 	// Pauses reports whether further lines may take any time, as in a pipe.
 	Pauses bool
 	// TrimCR removes a carriage return at the end of a line. It is for a text.Reader without text.Config.CR.
@@ -95,6 +97,11 @@ type sourceState struct {
 	firstRows    []Row     // for TakeSample
 	surplus      int       // empty fields with which all rows end
 	decimalSigns DecimalSigns
+
+	earlierSurplus int   // that of the file before a rotation
+	splitNumbers   error // see SplitNumbers
+	first          FirstColumn
+	isRowCounted   bool // first allows the current row
 
 	columns    ColumnNames // names, with ReaderConfig.Names in their place
 	names      ColumnNames // in the first row
@@ -195,7 +202,11 @@ func (r *Reader) Next(ctx context.Context) (_ *Row, err error) {
 		if err == nil || !errors.As(err, new(*text.ReadError)) {
 			r.openSeq = 0
 		}
-		if err != nil || r.row.Header {
+		if r.row.Header || r.openSeq > 0 {
+			return &r.row, err
+		}
+		if err != nil {
+			r.countRow(err)
 			return &r.row, err
 		}
 
@@ -205,6 +216,7 @@ func (r *Reader) Next(ctx context.Context) (_ *Row, err error) {
 		if r.needsSample() {
 			r.settle()
 		}
+		r.countRow(nil)
 		return &r.row, r.source.err
 	}
 }

@@ -145,6 +145,10 @@ func (c ColumnNames) Find(name string) (int, error) {
 			return at, nil
 		}
 	}
+	if c.beginUnnamed() && name == indexName {
+		return 0, nil
+	}
+
 	fix := "choose one of these; they should be in the file's first row"
 	if near := c.closest(name); near != "" {
 		fix = fmt.Sprintf("did you mean %q?", near)
@@ -224,7 +228,7 @@ func (c ColumnNames) resolveHeader(text string, count int) (column, error) {
 	case err == nil && c == nil:
 		err = cli.BadInput(fmt.Sprintf("%s is %s, but the column has no name", flag, text), "name the header: "+flag+" name="+text)
 	case err == nil:
-		name = c[index]
+		name = c.nameOf(index)
 	}
 	return column{index: index, name: name}, err
 }

@@ -62,10 +62,6 @@ func (r *RowMapper) parseTimestamp(cell []byte) (time.Time, error) {
 
 // buildJSONObject returns the row as a JSON object, in the order of the columns.
 func (r *RowMapper) buildJSONObject(row []Field) ([]byte, error) {
-	if r.numbered && len(row[0].Text) > 0 && !isRowNumber(row[0].Text) {
-		return nil, cli.BadInput("column 1 has "+quoteCell(row[0].Text)+" here, but has no name",
-			"--key-column 1 sends it as the key, and --json-columns omits it; or name it with --csv-header --columns NAME, and if the first row is a title, add --skip-lines")
-	}
 	if r.textual && r.buildJSONObjectFast(row) {
 		return r.object, nil
 	}
@@ -133,7 +129,9 @@ func (r *RowMapper) appendCell(object []byte, field *column, cell []byte) ([]byt
 	case field.form == Boolean && len(cell) == 1 && strings.Contains("tf10", string(cell)): // as Postgres and MySQL write them
 		return strconv.AppendBool(object, cell[0] == 't' || cell[0] == '1'), nil
 	case field.holdsNumbers():
-		r.learnDecimalSign(field, cell)
+		if err := r.checkDecimalSign(field, cell); err != nil {
+			return nil, field.wrapError(err)
+		}
 	}
 
 	switch {
@@ -158,19 +156,14 @@ func (r *RowMapper) appendCell(object []byte, field *column, cell []byte) ([]byt
 func (r *RowMapper) appendNumber(object []byte, field *column, cell []byte) ([]byte, error) {
 	// Nearly all cells are as in JSON, and show nothing new about their column.
 	decimals, isPlain := plainDecimals(cell)
-	hasKnownPoint := decimals != 3 && cmp.Or(field.numbers.decimalSign, field.numbers.shown) == "."
+	hasKnownPoint := cmp.Or(field.numbers.decimalSign, field.numbers.shown) == "."
 	if isPlain && (decimals == 0 || hasKnownPoint) {
 		return append(object, cell...), nil
 	}
 
-	if err := field.signs.add(&field.numbers, cell); err != nil {
+	if err := r.checkDecimalSign(field, cell); err != nil {
 		return nil, field.wrapError(err)
 	}
-	if isPlain && decimals == 3 && field.numbers.commas && field.numbers.decimalSign != "," {
-		return append(object, cell...), nil
-	}
-
-	r.learnDecimalSign(field, cell)
 	r.rounded = r.rounded || isRounded(cell)
 	object, err := field.numbers.append(object, cell)
 	return object, field.wrapError(err)
@@ -229,7 +222,7 @@ func (r *RowMapper) HasRounded() bool { return r != nil && r.rounded }
 // OmitsFirstColumn reports whether the object lacks the first column because it has no name.
 func (r *RowMapper) OmitsFirstColumn() bool { return r.numbered }
 
-func isRowNumber(cell []byte) bool {
+func isDigits(cell []byte) bool {
 	count, rest := leadingDigits(cell)
 	return count > 0 && len(rest) == 0
 }

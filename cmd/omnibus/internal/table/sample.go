@@ -12,13 +12,14 @@ import (
 
 // These limit a sample.
 const (
-	sampleLines = 100
-	sampleBytes = 64 << 10
-	// samplePatience is how long a pipe may take for a sample that is useful, but not needed.
-	samplePatience = time.Second
-	// waitingNoteAfter is how long the Reader waits for a sample that is needed before it says so.
-	waitingNoteAfter = 2 * time.Second
+	SampleLines = 100
+	SampleBytes = 64 << 10
+	// SamplePatience is how long a pipe may take for a sample that is useful, but not needed.
+	SamplePatience = time.Second
 )
+
+// waitingNoteAfter is how long the Reader waits for a sample that is needed before it says so.
+const waitingNoteAfter = 2 * time.Second
 
 // sample is the beginning of a table. A short one has at least the first line of data, and the names above it.
 type sample struct {
@@ -68,10 +69,22 @@ func (s sample) all(d Dialect, ok func(row Row) bool) bool {
 	return len(rows) > 0 && !slices.ContainsFunc(rows, func(row Row) bool { return !ok(row) })
 }
 
+// Most reports whether there are items, and ok is true for three quarters of them. That is what counts as the evidence of a sample,
+// which may have a footer or a damaged row.
+func Most[T any](items []T, ok func(T) bool) bool {
+	count := 0
+	for _, item := range items {
+		if ok(item) {
+			count++
+		}
+	}
+	return count > 0 && count*4 >= len(items)*3
+}
+
 // sample returns up to n lines from the current one on. If ctx ends, it also returns those that have arrived.
 func (r *Reader) sample(ctx context.Context, n int) (sample, error) {
 	r.row.Bytes = bytes.Clone(r.row.Bytes)
-	ahead, err := r.lines.Peek(ctx, n-1, sampleBytes)
+	ahead, err := r.lines.Peek(ctx, n-1, SampleBytes)
 
 	s := sample{lines: [][]byte{r.row.Bytes}, number: r.row.Number}
 	for _, line := range ahead {
@@ -83,16 +96,16 @@ func (r *Reader) sample(ctx context.Context, n int) (sample, error) {
 // promptSample returns the whole sample, or a short one if a pipe pauses.
 func (r *Reader) promptSample(ctx context.Context) (sample, error) {
 	if !r.config.Pauses {
-		return r.sample(ctx, sampleLines)
+		return r.sample(ctx, SampleLines)
 	}
 
 	if r.source.deadline.IsZero() {
-		r.source.deadline = time.Now().Add(samplePatience)
+		r.source.deadline = time.Now().Add(SamplePatience)
 	}
 	ctx, cancel := context.WithDeadlineCause(ctx, r.source.deadline, errShortSample)
 	defer cancel()
 
-	s, err := r.sample(ctx, sampleLines)
+	s, err := r.sample(ctx, SampleLines)
 	if err == errShortSample {
 		s.short = true
 		return s, nil
@@ -120,14 +133,14 @@ func (r *Reader) decide(ctx context.Context) error {
 
 	seq := r.row.Seq
 	defer time.AfterFunc(waitingNoteAfter, func() { r.config.Note(NoteWaiting, seq) }).Stop()
-	if s, err = r.sample(ctx, sampleLines); err != nil {
+	if s, err = r.sample(ctx, SampleLines); err != nil {
 		return err
 	}
 	r.splitter.Dialect, err = decideDialect(&r.config, s)
 	return err
 }
 
-// settle decides whether rows end with separators. The current row is the first one of data, and begins the sample.
+// settle decides how rows end, and what an unnamed first column is. The current row is the first one of data, and begins the sample.
 func (r *Reader) settle() {
 	s := &r.source
 	rows, _ := s.below.rows(r.splitter.Dialect)
@@ -135,10 +148,13 @@ func (r *Reader) settle() {
 		rows = []Row{r.row}
 		rows[0].Fields = slices.Clone(r.row.Fields)
 	}
+	rows = slices.DeleteFunc(rows, func(row Row) bool { return row.Empty() || s.repeatsNames(row.Fields) })
+	r.settleFirstColumn(rows)
 
 	width := len(s.columns)
-	rows = slices.DeleteFunc(rows, func(row Row) bool { return len(row.Fields) < width || row.Empty() || s.repeatsNames(row.Fields) })
-	s.surplus = commonSurplus(rows, width)
+	rows = slices.DeleteFunc(rows, func(row Row) bool { return len(row.Fields) < width })
+	r.settleSurplus(rows)
+
 	s.settled = true
 	s.below = sample{}
 	r.saveFindings()
@@ -148,20 +164,6 @@ func (r *Reader) settle() {
 			s.firstRows = append(s.firstRows, row)
 		}
 	}
-}
-
-// commonSurplus returns the number of empty fields that all rows have after the last column. If only some rows have one, it may be
-// their last cell, which a separator without quotes has pushed out.
-func commonSurplus(rows []Row, width int) int {
-	if len(rows) == 0 {
-		return 0
-	}
-
-	surplus := ColumnsMax
-	for _, row := range rows {
-		surplus = min(surplus, len(row.Fields)-row.widthWithoutSurplus(width))
-	}
-	return surplus
 }
 
 // TakeSample returns the first rows of data that fit the column names, once. They are known when Next has returned the first of them.

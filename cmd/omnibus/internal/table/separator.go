@@ -190,7 +190,7 @@ func LikelySeparator(line []byte) string {
 	inWord := func(r rune) bool {
 		return unicode.In(r, unicode.L, unicode.N, unicode.White_Space) || r == '_' || r == '"'
 	}
-	found := slices.CompactFunc(bytes.FieldsFunc(line[:min(len(line), sampleBytes)], inWord), bytes.Equal)
+	found := slices.CompactFunc(bytes.FieldsFunc(line[:min(len(line), SampleBytes)], inWord), bytes.Equal)
 	if len(found) != 1 || bytes.HasPrefix(line, found[0]) {
 		return ""
 	}

@@ -2,13 +2,16 @@ package table
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 	"sync"
+	"unicode/utf8"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
 	"github.com/omnibus-kafka/omnibus/internal/timestamp"
 )
 
@@ -21,27 +24,74 @@ func lazyRegexp(expression string) func() *regexp.Regexp {
 
 var (
 	markup = lazyRegexp(`^\s*<[A-Za-z?!][^,;\t|]*(>|\s[\w:]+=)`)
-	json   = lazyRegexp(`^\s*(\[\s*)?\{\s*("|$)|^\s*\[\s*$`)
+	// tags matches what nearly every document has in its first lines, and names such as <TICKER> lack.
+	tags = lazyRegexp(`</[A-Za-z]|/>|<[?!]|<\w+\s+[\w:-]+=`)
+	json = lazyRegexp(`^\s*(\[\s*)?\{\s*("|$)|^\s*\[\s*$`)
 )
 
-// checkIsTable returns an error if the first line is of another format.
-func checkIsTable(c *ReaderConfig, line []byte) error {
-	switch s := LikelySeparator(line); {
+// checkIsTable returns an error if the first line suggests another format or separator, and the sample confirms it.
+func checkIsTable(c *ReaderConfig, s sample) error {
+	line := s.lines[0]
+	between := LikelySeparator(line)
+	hasBetween := func(line []byte) bool { return isBlank(line) || bytes.Contains(line, []byte(between)) }
+
+	switch {
+	case c.isFullyGiven():
+		return nil
 	case isHorizontalRule(line):
-		return errDrawnTable()
+		isDrawn := slices.ContainsFunc(s.lines[1:], isHorizontalRule) || Most(s.lines[1:], beginsWithBorder)
+		return s.confirm(isDrawn, errDrawnTable())
 	case markup().Match(line):
-		return cli.BadInput("this is HTML or XML, not a text table", "open it in a spreadsheet and save it as CSV")
+		isDocument := slices.ContainsFunc(s.lines, tags().Match) && !s.isTable(c)
+		return s.confirm(isDocument, cli.BadInput("this is HTML or XML, not a text table", "open it in a spreadsheet and save it as CSV"))
 	case json().Match(line):
-		return cli.BadInput("this is JSON, not a table", "read it with --format json")
-	case c.Separator == "" && len(s) == 3 && s[0] == s[2] && s[0] != s[1] && strings.ContainsAny(s, usualSeparators): // |@|, but not a comma before @timestamp
-		return cli.BadInput(fmt.Sprintf("the column names are separated by %q", s), fmt.Sprintf("add --field-separator '%s', or specify another separator", s))
+		return s.confirm(text.ParsesAsJSON(s.lines), cli.BadInput("this is JSON, not a table", "read it with --format json"))
+	case c.Separator == "" && isFramedSeparator(between):
+		return s.confirm(Most(s.lines, hasBetween), cli.BadInput(fmt.Sprintf("the column names are separated by %q", between),
+			fmt.Sprintf("add --field-separator '%s', or specify another separator", between)))
 	}
 	return nil
+}
+
+// isFullyGiven reports whether flags have named both the header row and the separator, which leaves nothing to doubt.
+func (c *ReaderConfig) isFullyGiven() bool { return c.HeaderGiven && c.Separator != "" }
+
+// isFramedSeparator reports whether punctuation is like |@|. A comma before @timestamp is not.
+func isFramedSeparator(s string) bool {
+	return len(s) == 3 && s[0] == s[2] && s[0] != s[1] && strings.ContainsAny(s, usualSeparators)
+}
+
+// confirm returns the refusal that the first lines have suggested if the sample is evidence of it. A short sample is none.
+func (s sample) confirm(isEvidence bool, refusal error) error {
+	switch {
+	case s.short:
+		return errShortSample
+	case isEvidence:
+		return refusal
+	}
+	return nil
+}
+
+// isTable reports whether some separator splits the first row into several cells, and most further ones into as many.
+func (s sample) isTable(c *ReaderConfig) bool {
+	return slices.ContainsFunc(append(strings.Split(usualSeparators, ""), cmp.Or(c.Separator, ",")), func(separator string) bool {
+		rows, _ := s.rows(c.dialect(separator))
+		if len(rows) == 0 {
+			return false
+		}
+		width := len(rows[0].Fields)
+		return width > 1 && Most(rows[1:], func(row Row) bool { return row.widthWithoutSurplus(width) == width })
+	})
 }
 
 func isHorizontalRule(line []byte) bool {
 	return len(bytes.Trim(line, "-=+:| \t,;─━═┌┬┐╭╮┏┳┓╔╦╗├┼┤│")) == 0 && slices.ContainsFunc([]string{"--", "==", "──", "━━", "══"},
 		func(stroke string) bool { return bytes.Contains(line, []byte(stroke)) })
+}
+
+func beginsWithBorder(line []byte) bool {
+	first, _ := utf8.DecodeRune(line)
+	return strings.ContainsRune("|│┃║", first)
 }
 
 // isUnderline reports whether a row only underlines the names, as sqlcmd does.
@@ -57,7 +107,7 @@ func errDrawnTable() error {
 // "region,2025,2026".
 func checkNames(c *ReaderConfig, d Dialect, s sample) error {
 	head, _ := s.first(2).rows(d)
-	if len(head) == 0 {
+	if len(head) == 0 || c.isFullyGiven() {
 		return nil
 	}
 	names := head[0]
@@ -72,13 +122,19 @@ func checkNames(c *ReaderConfig, d Dialect, s sample) error {
 	first := kindsOf(names)
 	second := kindsOf(below)
 	alone := len(first) == 1
-	unusual := (isComment(names) || hasValues(first)) && !hasValues(second)
+	unusual := !c.HeaderGiven && (isComment(names) || hasValues(first)) && !hasValues(second)
 	if c.Separator == "" && (alone || unusual) {
 		if s.short {
 			return errShortSample
 		}
-		if line := findNames(c, d, s, alone, unusual); line > 0 {
+		switch line := findNames(c, d, s, alone, unusual); {
+		case line == 0:
+		case c.HeaderGiven:
+			return errSingleName(line)
+		case alone:
 			return errTitle(line, "--field-separator")
+		default:
+			return errTitle(line, "--csv-header")
 		}
 	}
 
@@ -89,8 +145,10 @@ func checkNames(c *ReaderConfig, d Dialect, s sample) error {
 		return errTitle(line, "--csv-header")
 	}
 	if first == second && hasValues(first[:1]) && strings.Trim(first, "n") != "" {
-		return cli.BadInput("this is not a header row: it has numbers or times in the same columns as the next row",
-			"name the columns with --columns, or add --csv-header if these are the column names")
+		rows, _ := s.rows(d)
+		beginsAlike := func(row Row) bool { return KindOf(row.Fields[0].Text) == first[0] }
+		return s.confirm(Most(rows[1:], beginsAlike), cli.BadInput("this is not a header row: it has numbers or times in the same columns as the next row",
+			"name the columns with --columns, or add --csv-header if these are the column names"))
 	}
 	return nil
 }
@@ -109,6 +167,12 @@ func isComment(row Row) bool { return bytes.HasPrefix(row.Bytes, []byte("# ")) }
 func errTitle(line uint64, flag string) error {
 	return cli.BadInput(fmt.Sprintf("this is not a header row: line %d looks like one", line),
 		fmt.Sprintf("--skip-lines %d skips the lines above the header row; if these are the column names, add %s", line-1, flag))
+}
+
+// errSingleName is the error for a header row with one name, above rows that a separator splits from a line on.
+func errSingleName(line uint64) error {
+	return cli.BadInput(fmt.Sprintf("the header row has one name, but the rows from line %d on may have several cells", line),
+		fmt.Sprintf("if the table has one column, add --field-separator; if the name is a title, --skip-lines %d skips it", line-1))
 }
 
 // findTableBelowTitle returns the line of the names of a table that has more columns than the first row, or 0. The title need not have

@@ -18,8 +18,8 @@ import (
 // numberFormat defines how the numbers of a column are written.
 type numberFormat struct {
 	decimalSign string // empty if not given
-	shown       string // the decimal signs that the column has shown
-	commas      bool   // commas separate the cells, so they are hardly decimal signs
+	shown       string // as in DecimalSigns
+	commas      bool   // commas separate the cells
 	bySchema    bool   // a schema defines which columns are numbers
 }
 
@@ -49,8 +49,20 @@ func (n *numberFormat) isValidJSONNumber(cell []byte) bool {
 	case n.decimalSign != "":
 		return n.decimalSign == "."
 	default:
-		return decimals != 3 || n.commas || n.shown == "."
+		return decimals != 3 || n.shown == "." || n.assumesPoint()
 	}
+}
+
+// assumesPoint reports whether 1.375 is a fraction only because the column has shown no sign, and commas separate the cells. Programs
+// that write a decimal comma nearly always choose another separator.
+func (n *numberFormat) assumesPoint() bool {
+	return n.commas && (n.shown == "" || n.shown == assumedPoint)
+}
+
+// isNumberWithSign reports whether a cell is a number if it has this decimal sign.
+func isNumberWithSign(cell []byte, decimalSign string) bool {
+	_, err := (&numberFormat{decimalSign: decimalSign}).append(nil, cell)
+	return err == nil
 }
 
 // plainDecimals returns the number of digits after the point, if the cell is a number of JSON without an exponent.
@@ -122,9 +134,9 @@ func (n *numberFormat) decimalSignOf(text string) string {
 		return "."
 	case comma >= 0 && !hasThousandsSeparators(text, ","): // groups of thousands have three digits
 		return ","
-	case comma < 0 && (n.commas || !hasThousandsSeparators(text, ".")):
+	case comma < 0 && (n.assumesPoint() || !hasThousandsSeparators(text, ".")):
 		return "."
-	case len(n.shown) == 1:
+	case n.shown == "." || n.shown == ",":
 		return n.shown
 	}
 	return ""
@@ -167,7 +179,7 @@ const wantTime = "want a time such as 2026-11-22T19:00:00Z, or milliseconds sinc
 // parseTime parses a timestamp. Its error is for cli.PrefixError.
 func parseTime(text string, zone *time.Location) (time.Time, error) {
 	text = strings.TrimSpace(text)
-	if whole, ok := strings.CutSuffix(text, ".0"); ok && isRowNumber([]byte(whole)) { // pandas writes whole numbers so in a column with gaps
+	if whole, ok := strings.CutSuffix(text, ".0"); ok && isDigits([]byte(whole)) { // pandas writes whole numbers so in a column with gaps
 		text = whole
 	}
 	at, err := timestamp.Parse(text, zone)
