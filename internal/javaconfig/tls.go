@@ -148,9 +148,9 @@ func (s *Settings) TLSConfig(decode Decoder) (*tls.Config, []ConfigProblem) {
 func fileProblem(name, path string, err error) ConfigProblem {
 	value := "unusable"
 	if strings.HasSuffix(name, ".location") {
-		value = path
+		value = ShownPath(path)
 	}
-	want := err.Error()
+	want := WithShownPath(err).Error()
 	if errors.Is(err, fs.ErrNotExist) {
 		want = "a file that exists; a relative path is resolved against the working directory"
 	}

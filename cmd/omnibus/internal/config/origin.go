@@ -9,6 +9,7 @@ import (
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
+	"github.com/omnibus-kafka/omnibus/internal/javaconfig"
 )
 
 const (
@@ -158,6 +159,9 @@ func adjustedValueNote(property omnibus.Property, said connect.Setting) string {
 // redacted returns the row without secrets.
 func (r settingRow) redacted() settingRow {
 	value := redact(r.Type, r.Value)
+	if strings.HasSuffix(r.Name, ".location") {
+		value = javaconfig.ShownPath(value)
+	}
 	r.hidden = value != r.Value
 	r.Value = value
 	return r

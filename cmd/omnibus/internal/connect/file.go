@@ -46,7 +46,7 @@ type configFile struct {
 func readFile(path string, said clientconfig.Dialect) (*configFile, error) {
 	file, err := os.Open(path)
 	if err != nil {
-		return nil, fmt.Errorf("--config: %w", err)
+		return nil, fmt.Errorf("--config: %w", javaconfig.WithShownPath(err))
 	}
 	defer file.Close()
 	c := &configFile{path: path, dialect: said, certain: true}
