@@ -3,13 +3,16 @@
 // Invariants:
 //
 //  1. The program gets nothing from omnibus but its environment: no argument, and no standard input, which may have the records.
-//  2. Errors contain neither the program's output nor its command line, which may have secrets of its own.
+//  2. That environment lacks the variables from which omnibus takes secrets.
+//  3. Errors contain neither the program's output nor its command line, which may have secrets of its own.
 package secretcmd
 
 import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -55,6 +58,7 @@ func Output(ctx context.Context, command string) (string, error) {
 	defer cancel()
 	var stdout, stderr boundedText
 	cmd := shellCommand(ctx, command)
+	cmd.Env = slices.DeleteFunc(os.Environ(), isOwnSecret)
 	cmd.Stdout = &stdout
 	cmd.Stderr = &stderr
 	cmd.WaitDelay = pipeWait
