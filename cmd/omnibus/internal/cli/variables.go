@@ -2,7 +2,10 @@ package cli
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
+	"strings"
+	"unicode"
 
 	"github.com/spf13/pflag"
 )
@@ -24,6 +27,18 @@ func VariableOf(flag *pflag.Flag) string {
 		return ""
 	}
 	return flag.Annotations[variableAnnotation][0]
+}
+
+// VariablesBehind returns a further line for each flag in an error's message that a variable has set, because the user has not typed it.
+func VariablesBehind(message string, flags *pflag.FlagSet) (lines string) {
+	words := strings.FieldsFunc(message, func(r rune) bool { return r != '-' && !unicode.IsLetter(r) })
+	flags.Visit(func(flag *pflag.Flag) {
+		variable := VariableOf(flag)
+		if variable != "" && slices.Contains(words, "--"+flag.Name) && !strings.Contains(message, variable) {
+			lines += fmt.Sprintf("\n--%s is set by %s", flag.Name, variable)
+		}
+	})
+	return lines
 }
 
 // SwitchVariable reports whether an environment variable turns something on. It accepts the values of a boolean flag.

@@ -41,6 +41,9 @@ func TestRecordsGoOnlyWhereTheUserSaid(t *testing.T) {
 		{"OMNIBUS_TOPIC=b", "produce b in.txt -b TEST" + follow, "TEST b"},
 		{"OMNIBUS_TOPIC=b", "produce in.txt -b TEST" + follow, "TEST b"},
 		{"OMNIBUS_TOPIC=b", "produce -t a in.txt -b TEST" + follow, "TEST a"},
+		{"OMNIBUS_TOPIC=b", "produce a in.txt -b TEST", "OMNIBUS_TOPIC names the topic b, but the first argument names a"},
+		{"OMNIBUS_TOPIC=b", "produce in.txt -b TEST", "TEST b"},
+		{"OMNIBUS_EXIT_AT_END=true", "produce a in.txt -b TEST", "--exit-at-end is set by OMNIBUS_EXIT_AT_END"},
 		{"", "produce empty.txt in.txt -b TEST", "empty.txt is a file: name the topic with --topic"},
 		{"", "produce -t a empty.txt in.txt -b TEST", "TEST a"},
 

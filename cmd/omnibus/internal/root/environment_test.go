@@ -2,8 +2,12 @@ package root
 
 import (
 	"io"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 )
@@ -21,7 +25,8 @@ func TestServices_ReadTheirFlagsFromTheEnvironment(t *testing.T) {
 		{line: "relay status db", variable: "OMNIBUS_TABLE", value: "events", flag: "table", want: "events"},
 		{line: "relay status db", variable: "OMNIBUS_OUTPUT", value: "json", flag: "output", want: "text"},
 		{line: "produce t f --follow", variable: "OMNIBUS_RESUME", value: "state", flag: "resume", want: "state"},
-		{line: "produce t f", variable: "OMNIBUS_RESUME", value: "state", flag: "resume"},
+		{line: "produce t f", variable: "OMNIBUS_RESUME", value: "state", flag: "resume", want: "state"},
+		{line: "produce t f", variable: "OMNIBUS_FOLLOW", value: "true", flag: "follow", want: "false"},
 		// Package connect reads these. As flags, they would override -X, conflict with --embedded, or be rejected.
 		{line: "produce t f --follow", variable: "OMNIBUS_ACKS", value: "1", flag: "acks"},
 		{line: "agent", variable: "OMNIBUS_BROKERS", value: "k:1", flag: "brokers"},
@@ -45,5 +50,63 @@ func TestServices_ReadTheirFlagsFromTheEnvironment(t *testing.T) {
 		case cmd.Flag(e.flag).Value.String() != e.want:
 			t.Errorf("%+v: got %q", e, cmd.Flag(e.flag).Value)
 		}
+	}
+}
+
+// outcomeOfVariable returns what a variable has done to a flag before a command runs.
+func outcomeOfVariable(t *testing.T, line []string, flag, variable string) string {
+	root := NewCmdRoot(&cli.Factory{IO: &cli.IO{Err: io.Discard}, Getenv: func(name string) string {
+		return map[string]string{variable: "1"}[name]
+	}})
+	cmd, args, err := root.Find(line)
+	if err == nil {
+		err = cmd.ParseFlags(args)
+	}
+	if err != nil {
+		t.Fatalf("%q: %v", line, err)
+	}
+
+	switch err := root.PersistentPreRunE(cmd, nil); {
+	case err != nil && strings.Contains(err.Error(), variable):
+		return "refused"
+	case cmd.Flags().Changed(flag):
+		return "obeyed"
+	}
+	return "ignored"
+}
+
+// A switch such as --follow chooses a mode.
+func TestEveryCommand_ObeysOrRefusesEachVariableThatOneOfItsModesReads(t *testing.T) {
+	read := 0
+	commands := []*cobra.Command{NewCmdRoot(&cli.Factory{IO: &cli.IO{}})}
+	for i := 0; i < len(commands); i++ {
+		cmd := commands[i]
+		commands = append(commands, cmd.Commands()...)
+		path := strings.Fields(cmd.CommandPath())[1:]
+
+		var modes []string
+		cmd.Flags().VisitAll(func(flag *pflag.Flag) {
+			if flag.NoOptDefVal != "" && !strings.HasPrefix(flag.Name, "help") {
+				modes = append(modes, "--"+flag.Name)
+			}
+		})
+
+		cmd.Flags().VisitAll(func(flag *pflag.Flag) {
+			variable := "OMNIBUS_" + strings.ToUpper(strings.ReplaceAll(flag.Name, "-", "_"))
+			others := slices.DeleteFunc(slices.Clone(modes), func(mode string) bool { return mode == "--"+flag.Name })
+			plain := outcomeOfVariable(t, path, flag.Name, variable)
+			switched := outcomeOfVariable(t, slices.Concat(path, others), flag.Name, variable)
+
+			changesNothing := variable == dryRunVariable && slices.Contains(modes, "--print")
+			if (plain == "ignored") != (switched == "ignored") && !changesNothing {
+				t.Errorf("%s: %s is %s, but %s with %s", cmd.CommandPath(), variable, plain, switched, others)
+			}
+			if plain != "ignored" {
+				read++
+			}
+		})
+	}
+	if read < 100 {
+		t.Errorf("the commands read only %d variables", read)
 	}
 }

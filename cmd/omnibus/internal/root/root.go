@@ -141,7 +141,11 @@ func Execute(ctx context.Context, f *cli.Factory, args []string) (code int) {
 	if err == nil || err.Error() == "" {
 		return code
 	}
-	f.PrintError(new(cli.ErrorRewriter).Rewrite(err.Error()))
+	message := new(cli.ErrorRewriter).Rewrite(err.Error())
+	if code == cli.ExitUsage {
+		message += cli.VariablesBehind(message, used.Flags())
+	}
+	f.PrintError(message)
 	if code == cli.ExitUsage && f.Log == nil {
 		fmt.Fprintf(f.IO.Err, "Run '%s --help' for usage.\n", used.CommandPath())
 	}

@@ -13,11 +13,11 @@ import (
 )
 
 // ReadEnvironment sets the flags of a service that the command line lacks from their variables: --bytes-max from OMNIBUS_BYTES_MAX.
-// A subcommand reads those that it shares with the service, so that `relay status` asks about the relay's table. Other commands
-// read none here.
+// A command that can be a service reads them in each of its modes. A subcommand reads those that it shares with the service, so that
+// `relay status` asks about the relay's table. Other commands read none here.
 func ReadEnvironment(cmd *cobra.Command, getenv func(string) string) error {
 	service := cmd
-	for service != nil && !isService(service) {
+	for service != nil && !canBeService(service) {
 		service = service.Parent()
 	}
 	if service == nil {
@@ -27,9 +27,10 @@ func ReadEnvironment(cmd *cobra.Command, getenv func(string) string) error {
 	cmd.Flags().VisitAll(func(flag *pflag.Flag) {
 		name := connect.EnvVar(strings.ReplaceAll(flag.Name, "-", "."))
 		text := getenv(name)
-		if text == "" || flag.Changed || service.Flags().Lookup(flag.Name) == nil || strings.HasPrefix(flag.Name, "help") || isConnectionVariable(name) {
+		if text == "" || flag.Changed || service.Flags().Lookup(flag.Name) == nil || !hasVariable(flag) || isConnectionVariable(name) {
 			return
 		}
+
 		cli.MarkSetByVariable(flag, name)
 		for _, value := range flagValues(flag, text) {
 			if cmd.Flags().Set(flag.Name, value) != nil { // without the value, which may be another program's secret
@@ -45,11 +46,12 @@ func isConnectionVariable(name string) bool {
 	return connect.ReadsVariable(strings.Replace(name, "OMNIBUS_FROM_", "OMNIBUS_", 1))
 }
 
-// isService reports whether a command line is that of a service. Only the command line makes produce one.
-func isService(cmd *cobra.Command) bool {
-	follow := cmd.Flags().Lookup("follow")
-	return cmd.Flags().Lookup(logLevelFlag) != nil && (follow == nil || follow.Value.String() == "true")
+// hasVariable reports whether a variable can set a flag. Only the command line makes a job run without an end.
+func hasVariable(flag *pflag.Flag) bool {
+	return flag.Name != "follow" && !strings.HasPrefix(flag.Name, "help")
 }
+
+func canBeService(cmd *cobra.Command) bool { return cmd.Flags().Lookup(logLevelFlag) != nil }
 
 // flagValues returns the values that a variable stands for. A repeatable flag has one on each line, and "true" is a flag without a value.
 func flagValues(flag *pflag.Flag, text string) []string {
