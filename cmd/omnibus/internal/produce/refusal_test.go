@@ -4,10 +4,10 @@ import "testing"
 
 func TestResume_RefusedFiles(t *testing.T) {
 	t.Parallel()
-	const dump = "{\n1\n}\n"
+	const dump = "[\n1\n]\n"
 	runLogs(t, map[string]func(l *logs){
 		"the advice is a flag": func(l *logs) {
-			l.write("a.log", dump, "{", "1", "}")
+			l.write("a.log", dump, "[", "1", "]")
 			l.send("a.log", 4, "stopped here: add that flag")
 			l.send("a.log --format lines", 0)
 		},
@@ -23,7 +23,7 @@ func TestResume_RefusedFiles(t *testing.T) {
 			l.send("app.log --follow --exit-at-end", 0)
 
 			l.rename("app.log", "app.log.1")
-			l.write("app.log", dump, "{", "1", "}")
+			l.write("app.log", dump, "[", "1", "]")
 			l.send("app.log --follow --exit-at-end", 0)
 		},
 	})

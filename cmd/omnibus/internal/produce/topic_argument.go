@@ -36,8 +36,8 @@ func (w *options) takeTopic(args []string, flag *pflag.Flag) (files []string, er
 
 // filesBesideVariable returns the arguments that are files if a variable has set the topic. The first argument may name a topic too.
 func (w *options) filesBesideVariable(args []string, variable string) ([]string, error) {
-	beginsWithTopic := len(args) > 1 && admin.CheckTopic(args[0]) == nil && !isRegularFile(args[0])
-	if !beginsWithTopic {
+	needsFile := w.Follow && len(args) == 1 // which may not exist yet
+	if len(args) == 0 || needsFile || !mayBeTopic(args[0]) {
 		return args, nil
 	}
 
@@ -46,6 +46,10 @@ func (w *options) filesBesideVariable(args []string, variable string) ([]string,
 			variable, w.Topic, args[0])
 	}
 	return args[1:], nil
+}
+
+func mayBeTopic(argument string) bool {
+	return argument != "-" && admin.CheckTopic(argument) == nil && !isRegularFile(argument)
 }
 
 // topicLooksLikeFile reports whether the user probably forgot the topic, so that the only file's name was taken for it.

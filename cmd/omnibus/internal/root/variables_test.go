@@ -58,3 +58,20 @@ func TestAMissingFilesName_IsShownWholeIfItIsOrdinary(t *testing.T) {
 		t.Errorf("got %s", got.Err)
 	}
 }
+
+func TestTopicVariable_BesideStandardInput(t *testing.T) {
+	cluster := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("a", 1), kafkatest.Topic("b", 1))
+	job := clitest.Command{Stdin: "1\n", Env: map[string]string{"OMNIBUS_TOPIC": "a", "OMNIBUS_BROKERS": cluster.Brokers()[0]}}
+	for _, line := range []string{"produce", "produce a", "produce -"} {
+		if got := job.Run(t.Context(), t, strings.Fields(line)...); got.Code != cli.ExitOK {
+			t.Errorf("%s: %+v", line, got)
+		}
+	}
+	if got := job.Run(t.Context(), t, "produce", "b"); !strings.Contains(got.Err, "OMNIBUS_TOPIC names the topic a") {
+		t.Errorf("another topic: %+v", got)
+	}
+
+	if a, b := len(cluster.Records("a")[0]), len(cluster.Records("b")[0]); a != 3 || b != 0 {
+		t.Errorf("the topics have %d and %d records, want 3 and 0", a, b)
+	}
+}
