@@ -96,25 +96,29 @@ func samplesWithReferences(t *testing.T, source, target *registry.Client, topic 
 	const value = `{"price":{"units":1234567890123}}` // the Python client rejects less than six bytes, also without a frame
 	var all []sample
 	for kind, texts := range map[string]struct {
-		kind                      registry.Type
-		name, older, money, order string
+		kind                              registry.Type
+		name, oldest, older, money, order string
 	}{
 		"avro": {
-			kind:  registry.TypeAvro,
-			name:  "Price",
-			older: `{"type":"record","name":"Price","fields":[{"name":"units","type":"int"}]}`,
-			money: `{"type":"record","name":"Price","fields":[{"name":"units","type":"long"}]}`,
-			order: `{"type":"record","name":"Offer","fields":[{"name":"price","type":"Price"}]}`,
+			kind:   registry.TypeAvro,
+			name:   "Price",
+			oldest: `{"type":"record","name":"Price","fields":[{"name":"units","type":"int"},{"name":"note","type":"string"}]}`,
+			older:  `{"type":"record","name":"Price","fields":[{"name":"units","type":"int"}]}`,
+			money:  `{"type":"record","name":"Price","fields":[{"name":"units","type":"long"}]}`,
+			order:  `{"type":"record","name":"Offer","fields":[{"name":"price","type":"Price"}]}`,
 		},
 		"json": {
-			kind:  registry.TypeJSONSchema,
-			name:  "price.json",
-			older: `{"type":"object","properties":{"units":{"type":"integer"}}}`,
-			money: `{"type":"object","properties":{"units":{"type":"number"}}}`,
-			order: `{"$schema":"http://json-schema.org/draft-07/schema#","type":"object","properties":{"price":{"$ref":"price.json"}}}`,
+			kind:   registry.TypeJSONSchema,
+			name:   "price.json",
+			oldest: `{"type":"object","properties":{"units":{"type":"integer","minimum":0}}}`,
+			older:  `{"type":"object","properties":{"units":{"type":"integer"}}}`,
+			money:  `{"type":"object","properties":{"units":{"type":"number"}}}`,
+			order:  `{"$schema":"http://json-schema.org/draft-07/schema#","type":"object","properties":{"price":{"$ref":"price.json"}}}`,
 		},
 	} {
+		mustRegister(t, target, texts.name, &registry.Schema{Type: texts.kind, Text: texts.oldest})
 		mustRegister(t, target, texts.name, &registry.Schema{Type: texts.kind, Text: texts.older})
+		mustRegister(t, source, texts.name, &registry.Schema{Type: texts.kind, Text: texts.older})
 		money := mustRegister(t, source, texts.name, &registry.Schema{Type: texts.kind, Text: texts.money})
 		reference := registry.Reference{Name: texts.name, Subject: texts.name, Version: money.Version}
 		mustRegister(t, source, topic+"-"+kind+"-value", &registry.Schema{Type: texts.kind, Text: texts.order, References: []registry.Reference{reference}})
