@@ -78,6 +78,21 @@ func (r *restore) describeTopic(ctx context.Context) (spec fetch.Spec, isMissing
 	return spec, false
 }
 
+// creationPoll is how often topicSettings looks for a new topic.
+const creationPoll = 100 * time.Millisecond
+
+// topicSettings returns the settings that the topic has or will get. If the brokers do not tell them in advance, it waits for the
+// producer to create the topic.
+func (r *restore) topicSettings(ctx context.Context) map[string]string {
+	for began := time.Now(); ; time.Sleep(creationPoll) {
+		topic, isMissing := r.describeTopic(ctx)
+		isKnown := !isMissing || topic.Settings["retention.ms"] != ""
+		if isKnown || time.Since(began) > creationTimeout {
+			return topic.Settings
+		}
+	}
+}
+
 // admit returns an error if the topic would not keep a record because of its timestamp.
 func (r *restore) admit(ctx context.Context, record *omnibus.Record) error {
 	if r == nil {
@@ -95,8 +110,7 @@ func (r *restore) admit(ctx context.Context, record *omnibus.Record) error {
 		return nil
 	}
 	if !r.hasLimits {
-		topic, _ := r.describeTopic(ctx)
-		r.limits = topiccopy.AgeLimits(topic.Settings)
+		r.limits = topiccopy.AgeLimits(r.topicSettings(ctx))
 		r.hasLimits = true
 	}
 

@@ -47,6 +47,15 @@ func TestRestore_StopsBeforeARecordThatTheTopicWouldDelete(t *testing.T) {
 	})
 }
 
+func TestRestore_ChecksTheRetentionOfANewTopic(t *testing.T) {
+	old := fmt.Sprintf(`{"value":"old","timestamp":%d}`+"\n", time.Now().AddDate(0, 0, -8).UnixMilli())
+	inEachWayToRestore(t, old, func(t *testing.T, p *copyPair, restore func(...string) clitest.Result) {
+		checkCopy(t, restore(), cli.ExitFatal, "retention.ms=604800000")
+		checkCopy(t, restore("--renew-timestamps=false"), cli.ExitOK)
+		p.wantValues("old")
+	})
+}
+
 func TestRestore_CreatesNoTopicThatIsTooSmall(t *testing.T) {
 	envelopes := `{"value":"a","partition":0}` + "\n" + `{"value":"b","partition":2}` + "\n"
 	inEachWayToRestore(t, envelopes, func(t *testing.T, p *copyPair, restore func(...string) clitest.Result) {
