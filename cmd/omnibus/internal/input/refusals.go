@@ -53,13 +53,14 @@ func (r *Reader) checkFirstRecord(ctx context.Context, piece *text.Line) error {
 	line := bytes.TrimSpace(piece.Bytes)
 
 	endsAtNewlines := r.checked.isText && o.Delimiter == nil && o.CRLF == ""
+	splitsJSON := isJSONPrefix(r.record.Key) && o.splitsJSON(line) // a key with a schema is taken whole
 	switch {
 	case endsAtNewlines && r.lines.IsUnterminated() && bytes.IndexByte(line, '\r') >= 0:
 		return refuse(`its lines end in carriage returns only, and would be one record: -D '\r' splits there` + asItIs)
 	case isJSONPrefix(line) && text.ParsesAsJSON(r.sampleLines(ctx, piece, 1)):
 		return refuse("multi-line JSON begins at line %d, and would be cut into its lines: "+
 			"--format json makes a record of each value or array element, and --format raw of the whole file"+asItIs, piece.Number)
-	case o.splitsJSON(line) && table.Most(r.sampleLines(ctx, piece, 0), o.splitsJSON):
+	case splitsJSON && table.Most(r.sampleLines(ctx, piece, 0), o.splitsJSON):
 		return refuse("--key-separator would split a JSON value at line %d: "+
 			"choose a separator that no key contains, such as a tab, or extract the key from the JSON with --key; --format lines splits it there anyway", piece.Number)
 	}
