@@ -1,10 +1,6 @@
 package table
 
-import (
-	"strconv"
-
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
-)
+import "github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 
 // pandas and R write the labels of their rows in a first column without a name. If it only counts the rows, it has no content.
 
@@ -26,9 +22,8 @@ type FirstColumn struct {
 
 // count passes a row with this first cell, and reports whether that is empty or counts the rows.
 func (c *FirstColumn) count(cell []byte) bool {
-	n, err := strconv.ParseUint(string(cell), 10, 63)
-	hasLeadingZero := len(cell) > 1 && cell[0] == '0'
-	if err != nil || hasLeadingZero || !c.allows(n) {
+	n, isNumber := parseRowNumber(cell)
+	if !isNumber || !c.allows(n) {
 		c.Gap++
 		return len(cell) == 0
 	}
@@ -39,6 +34,23 @@ func (c *FirstColumn) count(cell []byte) bool {
 	c.Next = n + 1
 	c.Gap = 0
 	return true
+}
+
+// parseRowNumber runs for each row, and is faster than package strconv. Leading zeros show an id.
+func parseRowNumber(cell []byte) (n uint64, ok bool) {
+	const digitsMax = 18
+	hasLeadingZero := len(cell) > 1 && cell[0] == '0'
+	if len(cell) == 0 || len(cell) > digitsMax || hasLeadingZero {
+		return 0, false
+	}
+
+	for _, c := range cell {
+		if c < '0' || c > '9' {
+			return 0, false
+		}
+		n = 10*n + uint64(c-'0')
+	}
+	return n, true
 }
 
 func (c *FirstColumn) allows(n uint64) bool {

@@ -156,7 +156,8 @@ func (r *RowMapper) appendCell(object []byte, field *column, cell []byte) ([]byt
 func (r *RowMapper) appendNumber(object []byte, field *column, cell []byte) ([]byte, error) {
 	// Nearly all cells are as in JSON, and show nothing new about their column.
 	decimals, isPlain := plainDecimals(cell)
-	hasKnownPoint := cmp.Or(field.numbers.decimalSign, field.numbers.shown) == "."
+	sign := cmp.Or(field.numbers.decimalSign, field.numbers.shown)
+	hasKnownPoint := sign == "." || (sign == assumedPoint && decimals == 3)
 	if isPlain && (decimals == 0 || hasKnownPoint) {
 		return append(object, cell...), nil
 	}
