@@ -14,6 +14,9 @@ import (
 // A response does not say that it has created a topic. So a manager with Creations asks without the permission first, and again with it
 // only if a topic is missing.
 type Creations struct {
+	// OnCreated, if not nil, is called when a topic that was missing exists. It must not call Topics.
+	OnCreated func(topic string)
+
 	mu     sync.Mutex
 	topics map[string]bool // those that were missing, and whether they exist now
 }
@@ -63,9 +66,13 @@ func (c *Creations) markCreated(response *metadataResponse) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	for name := range c.topics {
-		if topic := response.topics[name]; topic != nil && topic.Code == 0 {
-			c.topics[name] = true
+	for name, exists := range c.topics {
+		if topic := response.topics[name]; exists || topic == nil || topic.Code != 0 {
+			continue
+		}
+		c.topics[name] = true
+		if c.OnCreated != nil {
+			c.OnCreated(name)
 		}
 	}
 }
