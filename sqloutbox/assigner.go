@@ -3,6 +3,7 @@ package sqloutbox
 import (
 	"cmp"
 	"context"
+	"database/sql"
 	"errors"
 	"fmt"
 	"math"
@@ -48,6 +49,11 @@ type positionAssigner struct {
 	auditAt      time.Time     // when the next audit is due
 	lastOmitted  int64         // see reportOmittedInHoles
 	unacked      unackedCheck
+	recheck      positionRange // what stepRecheck has left
+
+	deferred      map[string]*idQueue // by topic
+	foundDeferred map[int64]*idQueue  // the rows of the last search whose topics are deferred
+	scan          steppedScan
 }
 
 // openWriteTransaction is a transaction that may have rows that are not visible yet.
@@ -76,6 +82,8 @@ const (
 // runPositionAssigner gives positions to rows until ctx ends or another relay takes over.
 func (q *queue) runPositionAssigner(ctx context.Context, trouble *troubleLog) error {
 	p := &positionAssigner{queue: q, seen: noID, begin: noID, writers: make(map[string]*openWriteTransaction), started: time.Now()}
+	p.deferred = make(map[string]*idQueue)
+	p.foundDeferred = make(map[int64]*idQueue)
 	pause, failures := pollIntervalMin, 0
 	for {
 		if err := q.fatal.Load(); err != nil {
@@ -88,6 +96,10 @@ func (q *queue) runPositionAssigner(ctx context.Context, trouble *troubleLog) er
 		}
 		if err == nil && !idle && p.hasRoom() {
 			found, err = p.pollNewRows(q.ctx)
+		}
+		resumed := 0
+		if err == nil {
+			resumed, err = p.deferBlockedTopics(q.ctx)
 		}
 		switch {
 		case errors.Is(err, errTakenOver), errors.Is(err, errTableReplaced), errors.Is(err, errUnackedRowChanged), isFatal(err):
@@ -103,7 +115,7 @@ func (q *queue) runPositionAssigner(ctx context.Context, trouble *troubleLog) er
 			trouble.failed(err)
 			failures++
 			pause = retryPause(failures)
-		case found == pageMax:
+		case found == pageMax, resumed > 0:
 			pause, failures = 0, 0
 		case p.sweepDue():
 			pause, failures = pollIntervalMin, 0
@@ -127,7 +139,7 @@ func (q *queue) runPositionAssigner(ctx context.Context, trouble *troubleLog) er
 // maintain does what is due between two searches.
 func (p *positionAssigner) maintain(ctx context.Context) error {
 	for _, step := range []func(context.Context) error{
-		p.lease.reacquireLock, p.sweepFinishedRows, p.runPeriodicChecks, p.checkUnackedRows, p.releaseRevokedRows,
+		p.lease.reacquireLock, p.sweepFinishedRows, p.runPeriodicChecks, p.stepRecheck, p.stepScan, p.checkUnackedRows, p.releaseRevokedRows,
 	} {
 		if err := step(ctx); err != nil {
 			return err
@@ -145,14 +157,19 @@ func (p *positionAssigner) runPeriodicChecks(ctx context.Context) error {
 	if err := p.checkTables(ctx, p.lease.pinnedConnection()); err != nil {
 		return err
 	}
-	err := cmp.Or(p.recheckPendingRows(ctx), p.pruneIDHoles(ctx, began))
+	if p.recheck.from >= p.recheck.to {
+		p.mu.Lock()
+		p.recheck = positionRange{0, p.mu.read}
+		p.mu.Unlock()
+	}
+	err := p.pruneIDHoles(ctx, began)
 	p.auditAt = began.Add(max(fullScanInterval, auditFactor*time.Since(began)))
 	return err
 }
 
 // isIdle reports whether no row was found for idleAfter, and a search would neither find one nor change anything.
 func (p *positionAssigner) isIdle(ctx context.Context, now time.Time) (bool, error) {
-	if now.Sub(p.lastFound) < idleAfter || len(p.writers) > 0 || p.begin != p.seen || now.After(p.nextFullScan) {
+	if now.Sub(p.lastFound) < idleAfter || len(p.writers) > 0 || p.begin != p.seen || p.isFullScanDue(now) {
 		return false, nil
 	}
 	return p.lease.dialect.isUnchanged(ctx, p.lease, p.begin, p.holes)
@@ -203,10 +220,12 @@ func (p *positionAssigner) pollNewRows(ctx context.Context) (found int, err erro
 		}
 		first := fresh[0].id
 		p.lastFound = began
-		if added, err := p.assignPositions(ctx, fresh); err != nil || !added {
+		others, deferred := p.splitDeferred(fresh)
+		if added, err := p.assignPositions(ctx, others); err != nil || !added {
 			p.begin = min(p.begin, first-1)
 			return len(fresh), err
 		}
+		p.deferRows(deferred)
 	}
 	p.advanceScanStart(writing, upTo)
 	p.holes = holes
@@ -223,7 +242,7 @@ func (p *positionAssigner) fullScanPause(took time.Duration) time.Duration {
 // scanStart returns the id after which a search begins.
 func (p *positionAssigner) scanStart(now time.Time) int64 {
 	from := p.begin
-	if now.After(p.nextFullScan) {
+	if p.isFullScanDue(now) {
 		from = noID
 	} else if p.isEmpty() || now.Sub(p.lastFound) >= quietMin {
 		from = max(from, noID+lookBack) - lookBack
@@ -274,7 +293,7 @@ func (p *positionAssigner) advanceScanStart(writing map[string]bool, upTo int64)
 const preparedTxPrefix = "-1/"
 
 // queryVisibleRows returns the rows after from and in the holes, in order. They include pageMax new ones, if there are that many. all is set if there are
-// no others. Only rows that are likely to be new have checksums.
+// no others. Only rows that are likely to be new have checksums, and none while topics are deferred. It sets foundDeferred.
 func (p *positionAssigner) queryVisibleRows(ctx context.Context, from int64) (rows []rowRef, all bool, err error) {
 	holes := p.holes.upTo(from)
 	p.mu.Lock()
@@ -286,12 +305,22 @@ func (p *positionAssigner) queryVisibleRows(ctx context.Context, from int64) (ro
 	}
 	var id int64
 	var sum checksum
+	var topic sql.RawBytes
+	detail, detailTo := `case when id > $1 then {checksum} end`, any(&sum)
+	if len(p.deferred) > 0 {
+		detail, detailTo, newAbove = `case when id > $1 then cast(topic {as text}) end`, &topic, noID
+	}
+
 	rows = p.found[:0]
+	clear(p.foundDeferred)
 	err = p.lease.query(ctx, p.lease.pinnedConnection(), func() error {
 		rows = append(rows, rowRef{id: id, sum: sum})
+		if deferred := p.deferred[string(topic)]; deferred != nil && !p.isKnown(id) {
+			p.foundDeferred[id] = deferred
+		}
 		return nil
-	}, []any{integer[int64]{&id}, &sum}, `select null, null from (select 1) one where not {same} union all select * from (
-		select id, case when id > $1 then {checksum} end as sum from {rows} where (id > $2`+holes.orCondition()+`) and {is event}
+	}, []any{integer[int64]{&id}, detailTo}, `select null, null from (select 1) one where not {same} union all select * from (
+		select id, `+detail+` as detail from {rows} where (id > $2`+holes.orCondition()+`) and {is event}
 		order by id limit $3) visible`, newAbove, from, most)
 	if errors.Is(err, errNullInteger) {
 		return nil, false, errTableReplaced

@@ -38,14 +38,26 @@ type checkpointExtras struct {
 	Closed int64  `json:"closed"`
 	// SizeLimit is zero in the checkpoints of earlier versions.
 	SizeLimit sizeLimit `json:"size_limit"`
+	// NotesOvertaken is false in the checkpoints of earlier versions: see overtakenNote.
+	NotesOvertaken bool `json:"notes_overtaken"`
+	// Topics is read from the checkpoints themselves. It is empty until a relay has begun to send.
+	Topics map[string]struct{} `json:"topics,omitempty"`
+}
+
+func parseCheckpointExtras(checkpoints []byte) (extras checkpointExtras, err error) {
+	if len(checkpoints) == 0 {
+		return extras, nil
+	}
+	if err := json.Unmarshal(checkpoints, &extras); err != nil {
+		return extras, fmt.Errorf("the checkpoint of the outbox: %w", err)
+	}
+	return extras, nil
 }
 
 // loadCheckpointExtras loads the checkpointExtras of the earlier relay.
 func (q *queue) loadCheckpointExtras(checkpoints []byte) (before checkpointExtras, err error) {
-	if len(checkpoints) > 0 {
-		if err := json.Unmarshal(checkpoints, &before); err != nil {
-			return before, fmt.Errorf("the checkpoint of the outbox: %w", err)
-		}
+	if before, err = parseCheckpointExtras(checkpoints); err != nil {
+		return before, err
 	}
 	q.mu.vanished, q.mu.gaps = before.Vanished, make(map[broker.TopicPartition]sequenceGap)
 	for _, g := range before.Gaps {
@@ -107,6 +119,7 @@ func (q *queue) writeCheckpoint(ctx context.Context, tx querier, checkpoints []b
 	q.gapsUnsaved.Store(false)
 	now := checkpointExtras{Outbox: q.lease.savedIdentity, Gaps: slices.Collect(maps.Values(q.mu.gaps)), Vanished: q.mu.vanished, Timeline: q.timeline}
 	now.Created, now.Inventory, now.SizeLimit = q.created, inventoryOf(q.mu.pages, next), q.sizeLimit
+	now.NotesOvertaken = true
 	if q.mu.closed {
 		now.Unsent, now.Closed = max(q.mu.unsent, q.mu.lastForwarded+1), q.lease.generation
 	}

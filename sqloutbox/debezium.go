@@ -104,7 +104,11 @@ func (l *lease) createDebezium(ctx context.Context, d Debezium, order Order) (er
 
 	d = cmp.Or(d, saved).withDefaults()
 	viewColumns := existingColumns(ctx, l, "{_rows}")
-	if created && viewColumns != nil && d != saved {
+	kept := saved
+	if missingColumn(existingColumns(ctx, l, "{table}"), saved.KeyColumn) != "" { // the user's own view has never read that column
+		kept.KeyColumn = d.KeyColumn
+	}
+	if created && viewColumns != nil && d != kept {
 		return fmt.Errorf("it was created with other settings of the router (%s): to change them, stop the relays and drop the view %s_rows",
 			strings.Join(saved.values(), ", "), l.Table)
 	}

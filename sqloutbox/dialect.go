@@ -59,6 +59,8 @@ type dialect interface {
 	insertRejected(ctx context.Context, l *lease, tx querier, insert string, args []any) ([]int64, error)
 	// reinsert inserts rejected rows into the outbox as new ones, in their order.
 	reinsert(ctx context.Context, l *lease, tx querier, ids []int64, keepTimestamps bool) error
+	// excludeWriters keeps other transactions from committing events of the keys that this one has inserted, until it ends.
+	excludeWriters(ctx context.Context, l *lease, tx querier) error
 
 	// checkNotReplica returns errReplica if the server is one on which the relay could write.
 	checkNotReplica(ctx context.Context, l *lease, on connection) error
@@ -71,6 +73,8 @@ type dialect interface {
 	checkReloaded(ctx context.Context, q *queue, before *checkpointExtras) error
 	// periodicChecks returns what is checked at the start, and then now and again.
 	periodicChecks(q *queue) []periodicCheck
+	// runUpkeep does what no row waits for, until ctx ends.
+	runUpkeep(ctx context.Context, q *queue)
 	// checkRead returns an error unless rows that were just read may be sent. last is the last row that the statement returned.
 	checkRead(ctx context.Context, q *queue, last rowRef, rows []row) error
 	// checkStable returns an error if an updated row is different again each time it is read. It would get new positions forever.
@@ -122,6 +126,8 @@ func standardPhrases(quoted func(ending string) string) []string {
 	return []string{
 		"{table}", quoted(""), "{rows}", quoted(""), "{_relay}", quoted("_relay"), "{_order}", quoted("_order"), "{_refused}", quoted("_refused"),
 		"{_rows}", quoted("_rows"),
+		"{_backfill}", quoted("_backfill"),
+		"{error with note}", "error || '" + overtakenNote + "'",
 		"{rows r}", quoted("") + " r",
 		"{has_view}", "false",
 		"{serial}", "id",
@@ -190,6 +196,11 @@ func (standard) reinsert(ctx context.Context, l *lease, tx querier, ids []int64,
 	}
 	return err
 }
+
+// excludeWriters has nothing to do: SQLite has one writer, and in MySQL an event locks its key.
+func (standard) excludeWriters(context.Context, *lease, querier) error { return nil }
+
+func (standard) runUpkeep(context.Context, *queue) {}
 
 func (standard) checkNotReplica(context.Context, *lease, connection) error { return nil }
 func (standard) checkIDsMonotonic(context.Context, *lease) error           { return nil }

@@ -16,6 +16,7 @@
 //	outbox_order    the row at each position, checksums  1: {3,5}  3: {4}  4: {9}
 //	outbox_relay    the active relay; the checkpoints of package checkpoint
 //	outbox_refused  rows that Kafka rejected permanently, and the reason
+//	outbox_backfill how far each [Table.Backfill] has got
 //
 // Invariants:
 //
@@ -33,19 +34,21 @@
 //  7. A statement that succeeds and changes fewer rows than it should is an error (noRowsAffectedError).
 //
 // Rows with the same key are sent in the order of their ids. In Postgres, a row's id is a number that it gets as its transaction
-// commits ([OrderCommit]). Elsewhere the order is right if a transaction inserts the event after it has locked or written the business
-// row. A transaction may commit small ids late, so a search for new rows does not skip ids that may still appear
-// (positionAssigner, idHoles).
+// commits. In MySQL it gets its id once it has locked its key. Without these ([OrderInsert]), the order is right if a transaction inserts
+// the event after it has locked or written the business row. A transaction may commit small ids late, so a search for new rows does not
+// skip ids that may still appear (positionAssigner, idHoles).
 //
 // The code: a lease runs the statements, a queue has the positions, and a positionAssigner and readers work on the queue. What differs
 // between the databases, or if there is a view, is in a dialect. The files:
 //
-//   - For applications: table.go, topic.go and headers.go insert rows; schema.go and debezium.go create tables; status.go; retry.go.
+//   - For applications: table.go, topic.go and headers.go insert rows; schema.go and debezium.go create tables; status.go; retry.go;
+//     backfill.go, with its transactions in backfill_batch.go and its tables in backfill_tables.go.
 //   - A relay's life: relay.go, lease.go (takeover and heartbeat), recovery.go (what the last relay left), errors.go.
 //   - A row's way: assigner.go gives it a position in queue.go, reader.go and source.go hand it to the forwarder, checkpoint.go saves
 //     how far that got, and sweep.go deletes it. reject.go moves a rejected row, and revoke.go handles one that others have changed.
+//     deferred.go keeps the rows of a blocked topic from getting positions. overtaken.go notes which rejected rows must not be retried.
 //   - Databases: statements.go, dialect.go, view.go, and postgres.go, mysql.go and sqlite.go. Their files _server.go have sessions and
-//     checks, and _view.go Debezium's layout. postgres_order.go numbers rows at commit.
+//     checks, _view.go Debezium's layout, _order.go the order of commits, and _backfill.go the statements of a backfill.
 //
 // An alternative that does not work: sending only rows that are older than the oldest running transaction, in the order of transactions.
 // The transaction that began first may have waited for a lock of the other one, and a long transaction would delay all events.

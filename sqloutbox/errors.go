@@ -37,6 +37,22 @@ func isFatalDBError(err error) bool {
 // have no common interface for the number, so this is the text of go-sql-driver/mysql.
 var fatalMySQLErrors = regexp.MustCompile(`\bError (1044|1045|1046|1049|1054|1130|1142|1143|1146|1356|1449|1698|1820|1862|3118|3159|4151)\b`)
 
+var (
+	// mysqlPrivilegeErrors are those for a missing right to a database, a table or a column, and for one that a binary log demands.
+	mysqlPrivilegeErrors = regexp.MustCompile(`\bError (1044|1142|1143|1227|1419)\b`)
+	// mysqlLockErrors are those for a timeout, a deadlock, and a lock that "nowait" did not get.
+	mysqlLockErrors = regexp.MustCompile(`\bError (1205|1213|3572)\b`)
+)
+
+// isLockError reports whether a statement failed because another transaction has a lock.
+func isLockError(err error) bool {
+	const notAvailable, deadlock = "55P03", "40P01"
+	return err != nil && (mysqlLockErrors.MatchString(err.Error()) || sqlState(err) == notAvailable || sqlState(err) == deadlock)
+}
+
+// errOutboxInUse means that a change of the order has given up, because inserts wait while it waits.
+var errOutboxInUse = errors.New("another transaction has used the outbox for seconds, so its order was not changed: try again when that has ended")
+
 // fatalErrorTexts are the errors for which SQLite, PgBouncer, lib/pq and pgx return no SQLSTATE.
 var fatalErrorTexts = regexp.MustCompile(`no such table|no such database|SSL is not enabled|server refused TLS connection`)
 

@@ -41,7 +41,7 @@ var errConverted = errors.New("the outbox was converted")
 // SQLite, the relay also holds a lock that ends with the database session, so that another relay need not wait for leaseTimeout
 // if this one was killed. Behind a pooler that shares sessions there is no lock.
 //
-// All statements go through a lease. Create, Status and Retry use one that never becomes active.
+// All statements go through a lease. Create, Status, Retry and Backfill use one that never becomes active.
 type lease struct {
 	Table
 	db            *sql.DB
@@ -60,8 +60,10 @@ type lease struct {
 	readOnly        bool       // transactions are read-only, and can run on a standby server
 	readUncommitted bool       // transactions of MySQL see rows that are not committed
 	relaxed         bool       // see Relay.RelaxedDurability
+	holdsKeys       bool       // see Relay.HoldKeys
+	waitingMax      int64      // see the constant
 	rowBytesMax     int64      // see sizeLimit
-	orderWarning    *sync.Once // of the Relay: see reportInsertOrder
+	orderWarning    *sync.Once // of the Relay: see warnOfInsertOrder
 }
 
 // relayState is the state of the active relay, as in the table.

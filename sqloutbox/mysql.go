@@ -23,7 +23,7 @@ func (d mysql) phrases(t Table) []string {
 	column := quoteMySQL(d.serial.column)
 	lock := fmt.Sprintf("'omnibus %x'", sha256.Sum224([]byte(strings.ToLower(d.serial.table)))) // at most 64 characters
 	const timeline = "concat('server_id ', @@server_id)"
-	return append([]string{
+	return slices.Concat([]string{
 		`"`, "`",
 		"{serial}", column,
 		"{checksum}", mysqlChecksum(`'v', crc32(value), 'h', crc32(headers), 't', created_at`),
@@ -54,7 +54,8 @@ func (d mysql) phrases(t Table) []string {
 		"{touch}", ", updates = updates + 1", // MySQL does not count a row that an update leaves as it is
 		"{is event}", "id <> -1",
 		"{table has event}", column + " <> -1",
-	}, standardPhrases(t.MySQL().quotedName)...)
+		"{error with note}", "concat(error, '" + overtakenNote + "')",
+	}, mysqlOrderPhrases(t), standardPhrases(t.MySQL().quotedName))
 }
 
 // mysqlChecksum returns the expression for a checksum, given the hashes of the contents. Columns are hashed one by one, because a
@@ -241,7 +242,7 @@ const mysqlRecordTable = `create table if not exists {table} (
 )` + mysqlOptions
 
 // mysqlRelayTables are like relayTables. The row of {_relay} comes last, because a relay starts once it is there.
-var mysqlRelayTables = []string{`create table if not exists {_order} (
+var mysqlRelayTables = []string{backfillTable + mysqlOptions, `create table if not exists {_order} (
   first   bigint primary key,
   "rows"  longtext not null,
   updates bigint not null default 0
@@ -272,21 +273,35 @@ var mysqlRelayTables = []string{`create table if not exists {_order} (
   on duplicate key update one = one`,
 }
 
-func (d mysql) schema(t Table) string {
-	return t.replacer(d, "").Replace(strings.Join(append([]string{mysqlRecordTable}, mysqlRelayTables...), ";\n") + ";\n")
+func (d mysql) schema(t Table, order Order) string {
+	d.serial.column = "id"
+	return t.replacer(d, "").Replace(mysqlScript(mysqlRecordTable) + mysqlScript(mysqlRelayTables...) + mysqlOrderScript(recordKey, order))
 }
 
-// errMySQLOrder has no remedy: a lock on the key brings deadlocks, and an insert of several rows takes its ids before such a lock.
-var errMySQLOrder = errors.New("MySQL and MariaDB cannot number events at commit: let programs lock their rows first, and choose the order insert")
-
 func (d mysql) create(ctx context.Context, l *lease, order Order) error {
-	if order == OrderCommit {
-		return errMySQLOrder
-	}
 	if err := l.execEach(ctx, l.db, append([]string{mysqlRecordTable}, mysqlRelayTables...)...); err != nil {
 		return err
 	}
-	return d.saveCreated(ctx, l)
+	if err := d.saveCreated(ctx, l); err != nil {
+		return err
+	}
+
+	if err := d.loadTable(ctx, l); err != nil {
+		return err
+	}
+	hasView, err := queryValue[bool](ctx, l, l.db, `select has_view from {_relay}`)
+	if err != nil {
+		return err
+	}
+	if !hasView {
+		return d.applyOrder(ctx, l, recordKey, order)
+	}
+
+	settings, err := loadDebezium(ctx, l)
+	if err != nil {
+		return err
+	}
+	return d.applyOrder(ctx, l, settings.lockedKey(), order)
 }
 
 // saveCreated saves the creation times of new tables, because a dump may be made before the first relay starts.

@@ -41,9 +41,12 @@ func (d mysql) connect(ctx context.Context, l *lease) (warning string, err error
 	return warning, tx.Rollback()
 }
 
+// sessionSetting is a variable of MySQL, and an expression for its value.
+type sessionSetting struct{ name, value string }
+
 // mysqlSettings apply during a transaction. With the timeouts, the server ends that of a frozen relay after leaseTimeout. The others
 // keep results complete and unchanged, whatever the connection is configured for.
-var mysqlSettings = [...]struct{ name, value string }{
+var mysqlSettings = [...]sessionSetting{
 	{"wait_timeout", "4"},
 	{"net_read_timeout", "4"},
 	{"net_write_timeout", "4"},
@@ -165,12 +168,23 @@ func (tx *mysqlTransaction) ExecContext(ctx context.Context, query string, args 
 }
 
 // bindMySQLArgs converts the parameters $1 to $9 to MySQL's. Integers become literals, so that most statements need not be prepared. $*1
-// stands for the elements of a result of dialect.formatArray.
+// stands for the elements of a result of dialect.formatArray, also in a literal.
 func bindMySQLArgs(query string, args []any) (bound string, left []any) {
+	if len(args) == 0 { // the statement may have SQL of the user
+		return query, nil
+	}
+
 	var b strings.Builder
-	for i, quoted := 0, false; i < len(query); i++ {
-		quoted = quoted != (query[i] == '`')
+	var within byte // the quote that has begun a name or a literal, or 0
+	for i := 0; i < len(query); i++ {
+		switch c := query[i]; {
+		case c == within:
+			within = 0
+		case within == 0 && (c == '`' || c == '\''):
+			within = c
+		}
 		rest, elements := strings.CutPrefix(query[i+1:], "*")
+		quoted := within == '`' || within == '\'' && !elements
 		if quoted || query[i] != '$' || rest == "" || rest[0] < '1' || rest[0] > '9' {
 			b.WriteByte(query[i])
 			continue
@@ -199,8 +213,28 @@ func setForSession(ctx context.Context, tx querier, name, value string) (restore
 	return func() { tx.ExecContext(ctx, fmt.Sprintf(`set session %s = @omnibus_%[1]s`, name)) }, err
 }
 
-func (d mysql) periodicChecks(*queue) []periodicCheck {
-	return []periodicCheck{{run: d.checkNoCascade}, {d.checkServer, riskTwice}}
+// withSessionSettings runs statements in one transaction, with further settings.
+func withSessionSettings(ctx context.Context, l *lease, settings []sessionSetting, f func(tx querier) error) error {
+	return l.withAtomicTx(ctx, l.db, func(tx querier) error {
+		for _, s := range settings {
+			restore, err := setForSession(ctx, tx, s.name, s.value)
+			if err != nil {
+				return err
+			}
+			defer restore()
+		}
+		return f(tx)
+	})
+}
+
+func (d mysql) periodicChecks(q *queue) []periodicCheck {
+	reportOrder := func(ctx context.Context, _ *lease, on connection) (string, error) {
+		return "", d.reportInsertOrder(ctx, q, on)
+	}
+	followCreated := func(ctx context.Context, _ *lease, on connection) (string, error) {
+		return "", d.followCreated(ctx, q, on)
+	}
+	return []periodicCheck{{run: d.checkNoCascade}, {d.checkServer, riskTwice}, {run: reportOrder}, {run: followCreated}}
 }
 
 // mysqlCascade matches the name of a foreign key and the table that it refers to.
@@ -334,6 +368,21 @@ const mysqlCreated = `coalesce((select group_concat(unix_timestamp(create_time) 
 	from information_schema.tables where table_schema = coalesce(nullif($1, ''), database()) and table_name in ($2, $3)), '')`
 
 func (t Table) createdArgs() []any { return append(t.schemaArgs(""), t.schemaArgs("_relay")[1]) }
+
+// followCreated accepts a new creation time of {_relay}, which saveOrder may have altered. A restore would have ended the generation.
+func (mysql) followCreated(ctx context.Context, q *queue, on connection) error {
+	created, err := queryValue[string](ctx, q.lease, on, `select `+mysqlCreated, q.lease.createdArgs()...)
+	if err != nil {
+		return err
+	}
+
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if ofOutbox, _, _ := strings.Cut(created, " "); strings.HasPrefix(q.created, ofOutbox+" ") {
+		q.created = created
+	}
+	return nil
+}
 
 // checkReloaded warns if rows wait in tables that are not those of the last checkpoint.
 func (mysql) checkReloaded(ctx context.Context, q *queue, before *checkpointExtras) error {

@@ -2,6 +2,7 @@ package sqloutbox_test
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -153,13 +154,32 @@ func (o *myOutbox) testDump() {
 	}
 }
 
+// splitScript returns the statements of a script for MySQL's client.
+func splitScript(script string) (statements []string) {
+	for i, part := range regexp.MustCompile(`(?://\n)?delimiter .+\n`).Split(script, -1) {
+		if isCompound := i%2 == 1; isCompound {
+			statements = append(statements, part)
+		} else {
+			statements = append(statements, strings.Split(part, ";\n")...)
+		}
+	}
+	return slices.DeleteFunc(statements, func(s string) bool { return s == "" })
+}
+
+// execInSession runs statements in a session that then ends.
+func (o *myOutbox) execInSession(statements ...string) {
+	db := mysqltest.Open(o.server.Config(o.name))
+	defer db.Close()
+	db.SetMaxOpenConns(1)
+	(&outbox{T: o.T, db: db}).exec(statements...)
+}
+
 func (o *myOutbox) testInterruptedInit() {
 	for _, layout := range []sqloutbox.Layout{sqloutbox.LayoutRecord, sqloutbox.LayoutDebezium} {
 		for done := 1; ; done++ {
 			table := sqloutbox.Table(fmt.Sprintf("%s.Out`$1\"%s%d", o.name, layout, done))
-			tables, triggers, _ := strings.Cut(strings.TrimSuffix(table.MySQL().Schema(layout), "delimiter ;\n"), "delimiter //\n")
-			statements := slices.DeleteFunc(append(strings.Split(tables, ";\n"), strings.Split(triggers, "//\n")...), func(s string) bool { return s == "" })
-			o.exec(statements[:done]...)
+			statements := splitScript(table.MySQL().Schema(layout))
+			o.execInSession(statements[:done]...)
 			o.must(table.Create(o.Context(), o.db, layout))
 			_, err := table.Status(o.Context(), o.account())
 			o.must(err)

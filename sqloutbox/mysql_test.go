@@ -185,6 +185,13 @@ func TestMySQL(t *testing.T) {
 			"a view of another table":              (*myOutbox).testViewOfAnotherTable,
 			"a dropped checkpoint":                 (*myOutbox).testDroppedCheckpoint,
 			"a relay on another server":            (*myOutbox).testRelayElsewhere,
+			"keys keep the order of commits":       (*myOutbox).testOrderOfCommits,
+			"an application with one privilege":    (*myOutbox).testInsertOnly,
+			"the order is saved":                   (*myOutbox).testSavedOrder,
+			"init without a privilege":             (*myOutbox).testInitWithoutPrivilege,
+			"init beside a long transaction":       (*myOutbox).testInitBesideTransaction,
+			"keys are swept":                       (*myOutbox).testKeySweep,
+			"stored samples":                       (*myOutbox).testSamples,
 			"init rejects another layout":          (*myOutbox).testWrongLayout,
 			"init continues after each statement":  (*myOutbox).testInterruptedInit,
 			"tables of Debezium":                   (*myOutbox).testDebezium,
@@ -329,7 +336,7 @@ func (o *myOutbox) testSessions() {
 		}
 	})
 	shared.SetMaxIdleConns(10)
-	o.insert(o.begin(), "k", "not committed")
+	o.insert(o.begin(), "other", "not committed")
 	o.exec(`insert into omnibus_outbox (topic, value, headers, omnibus_outbox.partition) values ('orders', '1', '{"a":"😀"}', 0)`)
 	o.insert(o.db, "k", "2", "3")
 	_, end := o.start(&sqloutbox.Relay{DB: shared})
@@ -376,7 +383,7 @@ func (o *myOutbox) testRefused() {
 }
 
 func (o *myOutbox) testRefusedAndLowerIDs() {
-	o.create()
+	o.createInInsertOrder()
 	o.exec("insert into omnibus_outbox (id, topic, `key`, headers) values (10, 'orders', '17', 'no JSON')")
 	_, end := o.start(&sqloutbox.Relay{HoldKeys: true})
 	o.awaitRows(0)

@@ -83,25 +83,22 @@ func mysqlDebeziumDDL(settings Debezium) (table, view string) {
 	return table, view
 }
 
-func (d mysql) debeziumSchema(t Table, settings Debezium) string {
+func (d mysql) debeziumSchema(t Table, settings Debezium, order Order) string {
 	table, createView := mysqlDebeziumDDL(settings)
 	statements := append([]string{table, mysqlAddSerial, createView}, mysqlRelayTables...)
 	if settings != (Debezium{}).withDefaults() {
 		statements = append(statements, mysqlAddSettings, settings.saveStatement())
 	}
-	script := strings.Join(statements, ";\n") + ";\ndelimiter //\n"
+	script := mysqlScript(statements...)
 	for _, trigger := range mysqlTriggers {
-		script += trigger.create + "//\n"
+		script += mysqlCompoundScript(trigger.create)
 	}
 	d.serial.column = "omnibus_id"
-	return t.replacer(d.with(view{}), "").Replace(script + "delimiter ;\n")
+	return t.replacer(d.with(view{}), "").Replace(script + mysqlOrderScript(settings.lockedKey(), order))
 }
 
 // createDebezium has steps that check whether they are still needed, because each statement commits by itself.
 func (d mysql) createDebezium(ctx context.Context, l *lease, settings, saved Debezium, order Order) (err error) {
-	if order == OrderCommit {
-		return errMySQLOrder
-	}
 	if err := checkDebeziumColumns(ctx, l, settings.RouteColumn, settings.PayloadColumn); err != nil { // for the mysqlMarker
 		return err
 	}
@@ -135,7 +132,10 @@ func (d mysql) createDebezium(ctx context.Context, l *lease, settings, saved Deb
 	if err != nil {
 		return err
 	}
-	return l.withTx(ctx, l.db, func(tx querier) error { return withView.createGuard(ctx, l, tx) })
+	if err := l.withTx(ctx, l.db, func(tx querier) error { return withView.createGuard(ctx, l, tx) }); err != nil {
+		return err
+	}
+	return d.applyOrder(ctx, l, settings.lockedKey(), order)
 }
 
 // execUnless runs a statement unless a probe works. The statement may fail because another process was first.
@@ -162,10 +162,14 @@ func (mysql) addAutoIncrementColumn(ctx context.Context, l *lease) error {
 	return l.execEach(ctx, l.db, statement)
 }
 
-func (d mysqlView) reinsert(ctx context.Context, l *lease, tx querier, ids []int64, keepTimestamps bool) error {
-	columns, err := queryTableColumns(ctx, l, tx, `select column_name, '', data_type like '%binary' or data_type like '%blob',
+func (mysql) outboxColumns(ctx context.Context, l *lease, tx querier) ([]tableColumn, error) {
+	return queryTableColumns(ctx, l, tx, `select column_name, '', data_type like '%binary' or data_type like '%blob',
 			data_type in ('date', 'datetime', 'timestamp'), is_nullable = 'NO' and column_default is null, extra like '%auto_increment%'
 		from information_schema.columns where `+tableCondition+` and coalesce(generation_expression, '') = ''`, l.schemaArgs("")...)
+}
+
+func (d mysqlView) reinsert(ctx context.Context, l *lease, tx querier, ids []int64, keepTimestamps bool) error {
+	columns, err := d.outboxColumns(ctx, l, tx)
 	if err != nil {
 		return err
 	}

@@ -107,7 +107,7 @@ end $do$;
 `
 
 func (d postgres) schema(t Table, order Order) string {
-	return t.replacer(d, "").Replace(recordTableDDL + textTrigger + relayTables + postgresOrderScript(order))
+	return t.replacer(d, "").Replace(recordTableDDL + textTrigger + relayTables + backfillTable + ";\n" + postgresOrderScript(order))
 }
 
 // postgresCreateLock precedes a schema, because "if not exists" fails if another process creates the table at the same time.
@@ -166,6 +166,11 @@ func postgresDeleteUnchanged(ctx context.Context, l *lease, tx querier, rows []r
 	// "is true" keeps Postgres from planning a join, which takes quadratic time if its statistics say that the table is empty.
 	return l.exec(ctx, tx, `delete from `+from+` where `+id+` {listed} and {same}
 		and ((`+id+`, {checksum}) in (select * from unnest($1::bigint[], $2::bigint[]))) is true`, l.idListArgument(rows), l.dialect.formatArray(sums))
+}
+
+// excludeWriters locks the whole table, because events lock no keys. Inserts wait while this waits.
+func (postgres) excludeWriters(ctx context.Context, l *lease, tx querier) error {
+	return l.execEach(ctx, tx, `set local lock_timeout = '500ms'`, `lock table {table} in share row exclusive mode`)
 }
 
 func (postgres) deleteCountIsReliable(ctx context.Context, l *lease, tx querier) (bool, error) {

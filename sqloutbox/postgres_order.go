@@ -71,7 +71,8 @@ end $do$;
 //
 // The trigger leaves a row alone that has a time of commit, because it was restored or has moved to another partition. It finds its row by
 // ctid, because a search in an index makes serializable transactions fail. An outbox's statistics often say that it is empty, so
-// scans are turned off. The function runs as the table's owner, so that applications need only the right to insert.
+// scans are turned off. That makes other scans look costly enough to be compiled, so JIT is off too. The function runs as the
+// table's owner, so that applications need only the right to insert.
 //
 // The table's own triggers inherit the function's search path, so that has the schemas of this session. It leaves out those in which
 // a role without the owner's rights may create objects, since these would run as the owner.
@@ -90,6 +91,8 @@ do $do$ declare
   path text := 'pg_catalog, ' ||
     coalesce((select string_agg(quote_ident(s::text) || ', ', '') from pg_catalog.unnest(schemas) s where s <> all (untrusted)), '') || 'pg_temp';
   needs_path regprocedure;
+  has_whole_trial boolean := false;
+  trial_error text;
 begin
   perform set_config('lock_timeout', '2s', true); -- inserts wait while this waits
   if ` + postgresSavedOrder + ` = 'insert' then
@@ -114,7 +117,7 @@ begin
     end if;
   end if;
   if ` + postgresNumbersAtCommit + `
-    and outbox.relowner = (select proowner from pg_proc where oid = to_regproc({number function})) then
+    and outbox.relowner = (select proowner from pg_proc where oid = to_regproc({number function}) and 'jit=off' = any (proconfig)) then
     return;
   end if;
 
@@ -126,19 +129,10 @@ begin
   else
     raise 'its column % has no sequence of its own: execute "alter sequence ... owned by", or choose --order insert', serial_column;
   end if;
-  if untrusted[1] is not null then
-    needs_path := (select min(tgfoid) from pg_trigger join pg_proc p on p.oid = tgfoid
-      where tgrelid = outbox.oid and not tgisinternal and tgtype & 16 > 0 and tgattr = '' and prolang not in (12, 13) -- on any update; not in C
-        and not exists (select from pg_catalog.unnest(proconfig) setting where setting like 'search_path=%'));
-  end if;
-  if needs_path is not null then
-    raise 'its trigger will run as the table''s owner, and may not search the schema %, in which other roles can create objects: name the schemas '
-      'in the function, and execute "alter function % set search_path = pg_catalog, pg_temp"; or choose --order insert', untrusted[1], needs_path;
-  end if;
   update {table} set omnibus_committed_at = null where ctid = '(0,0)'; -- fails if the table is published without a replica identity
   execute format($create$
     create or replace function %s() returns trigger language plpgsql
-      security definer set search_path = %6$s set enable_seqscan = off
+      security definer set search_path = %6$s set enable_seqscan = off set jit = off
     as $function$ declare
       target text;
       renumber text;
@@ -172,6 +166,24 @@ begin
   end if;
   create constraint trigger omnibus_number after insert on {table} deferrable initially deferred
     for each row when (new.omnibus_committed_at is null) execute function {_number}();
+
+  -- The trigger's update is tried on one row, and rolled back.` + postgresNumberingTrial + `
+  -- One row does not take each branch of a procedure. 12 and 13 are the languages internal and C, and 14 is SQL.
+  needs_path := (select min(p.oid) from pg_proc p join pg_depend used on refclassid = 'pg_proc'::regclass and refobjid = p.oid
+    where untrusted[1] is not null and prolang not in (12, 13) and (prolang <> 14 or not has_whole_trial)
+      and not exists (select from pg_catalog.unnest(proconfig) setting where setting like 'search_path=%')
+      and (classid, objid) in (
+        select tableoid, oid from pg_trigger where tgrelid = outbox.oid and tgtype & 16 > 0 and tgattr = '' and tgname <> 'omnibus_text' -- on any update
+        union all select tableoid, oid from pg_constraint where conrelid = outbox.oid
+        union all select 'pg_class'::regclass, indexrelid from pg_index where indrelid = outbox.oid));
+  if needs_path is not null then
+    raise 'its trigger will run as the table''s owner, and may not search the schema %, in which other roles can create objects: name the schemas '
+      'in the function, and execute "alter function % set search_path = pg_catalog, pg_temp"; or choose --order insert', untrusted[1], needs_path;
+  end if;
+  if trial_error is not null then
+    raise 'numbering an event at its commit would fail (%): the table''s triggers, policies and constraints must allow its owner to update '
+      'a row, with the search path "%"; or choose --order insert', trial_error, path;
+  end if;
 exception when lock_not_available then
   raise 'another transaction has used the outbox for seconds, so its order was not changed: try again when that has ended';
 end $do$;
@@ -191,8 +203,7 @@ const postgresUpdatesAreHidden = `exists (select from pg_class c join pg_roles r
 		select from pg_policy, unnest(polroles) grantee where polrelid = c.oid and polpermissive and polcmd in ('w', '*')
 			and case when grantee = 0 then true else pg_has_role(r.oid, grantee, 'usage') end))`
 
-// reportInsertOrder warns once if events are not numbered at commit, and nobody has chosen that. It is not a trouble of the
-// status, because no row waits for it.
+// reportInsertOrder warns once if events are not numbered at commit, and nobody has chosen that.
 func (postgres) reportInsertOrder(ctx context.Context, q *queue, on connection) error {
 	var order string
 	var hasTrigger, hidden bool
@@ -202,20 +213,13 @@ func (postgres) reportInsertOrder(ctx context.Context, q *queue, on connection) 
 		return err
 	}
 
-	const risk = "events are sent in the order of their inserts, which may differ from that of their commits"
-	warning := ""
 	switch {
 	case Order(order) == OrderInsert:
 	case !hasTrigger:
-		warning = fmt.Sprintf("%s lacks the trigger that numbers events at commit, or it is disabled: "+
-			"run `omnibus relay init DATABASE --table %[1]s` as the table's owner, with --order insert if programs lock their rows first", q.lease.Table)
+		q.warnOfInsertOrder(missingOrderTrigger(q.lease.Table, "numbers events at commit, or it is disabled"))
 	case hidden:
-		warning = fmt.Sprintf("row level security keeps the trigger of %s from numbering events at commit: "+
-			"give the table's owner a policy `using (true)`", q.lease.Table)
-	}
-
-	if warning != "" {
-		q.lease.orderWarning.Do(func() { q.log.Warn(risk, "error", warning) })
+		q.warnOfInsertOrder(fmt.Sprintf("row level security keeps the trigger of %s from numbering events at commit: "+
+			"give the table's owner a policy `using (true)`", q.lease.Table))
 	}
 	return nil
 }

@@ -314,6 +314,72 @@ func TestCreate_ChangesNothingIfProgramsWouldSuffer(t *testing.T) {
 	}
 }
 
+func TestCreate_LeavesNoTableOnWhichACommitFails(t *testing.T) {
+	t.Parallel()
+	server := pgtest.Start(t)
+	const (
+		untrusted = `grant create on schema public to public;`
+		isName    = `create function is_name(t text) returns boolean language sql immutable as $$ select t ~ '^[a-z]*$' $$;`
+		isType    = `create function is_type(t text) returns boolean language sql immutable as 'select is_name(t)';`
+		readOnly  = `create function keep() returns trigger language plpgsql as $$ begin raise 'events are final'; end $$;
+			create trigger keep before update on omnibus_outbox for each row execute function keep();`
+		onlyThisKey = `alter table omnibus_outbox add check (aggregateid = 'k');`
+	)
+	for name, c := range map[string]struct {
+		prepare  string
+		converts bool
+	}{
+		"a check that calls another function": {prepare: untrusted + isName + isType + `alter table omnibus_outbox add check (is_type(type))`},
+		"an index that calls another function": {prepare: untrusted + isName + isType + `create index on omnibus_outbox (is_type(type));
+			alter function is_type security definer`},
+		"a branch that a made-up row does not take": {prepare: untrusted + isName + `create function is_key(k text) returns boolean language plpgsql
+			as $$ begin if k = 'k' then return is_name(k); end if; return true; end $$; alter table omnibus_outbox add check (is_key(aggregateid))`},
+		"a trigger that forbids updates": {prepare: readOnly},
+		"the same behind a strict check": {prepare: readOnly + onlyThisKey},
+		"the same with a row that waits": {prepare: readOnly + fmt.Sprintf(insertDebezium, "0")},
+		"an audit that takes each event once": {prepare: `create table audit (id uuid primary key);
+			create function audit() returns trigger language plpgsql as 'begin insert into audit values (new.id); return new; end';
+			create trigger audit after insert or update on omnibus_outbox for each row execute function audit()`},
+		"a harmless function": {prepare: untrusted + isName + `alter table omnibus_outbox add check (is_name(type))`, converts: true},
+		"a trusted schema":    {prepare: isName + isType + `alter table omnibus_outbox add check (is_type(type))`, converts: true},
+		"a strict check":      {prepare: onlyThisKey, converts: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			o := &outbox{T: t, db: openOther(t, server)}
+			o.exec(`revoke create on schema public from public`, `create table omnibus_outbox (id uuid primary key default gen_random_uuid(),
+				aggregatetype text, aggregateid text not null, type text, payload jsonb)`, c.prepare)
+			before := o.count(`omnibus_outbox`)
+
+			err := sqloutbox.DefaultTable.CreateWith(t.Context(), o.db, debeziumOrders)
+			if c.converts != (err == nil) || err != nil && !strings.Contains(err.Error(), "--order insert") {
+				t.Errorf("got %v, want a conversion: %v", err, c.converts)
+			}
+			o.exec(fmt.Sprintf(insertDebezium, "1"))
+			if rows := o.count(`omnibus_outbox`); rows != before+1 {
+				t.Errorf("the table has %d rows, want %d", rows, before+1)
+			}
+		})
+	}
+}
+
+// Without scans, Postgres would compile the queries of the table's own triggers at each commit.
+func TestOrderCommit_RunsTheTablesOwnTriggersWithoutJIT(t *testing.T) {
+	t.Parallel()
+	o := newOutbox(t)
+	o.create()
+	o.exec(`revoke create on schema public from public`, `create table audit (jit text)`,
+		`create function audit() returns trigger language plpgsql as $$ begin insert into audit values (current_setting('jit')); return new; end $$`,
+		`create trigger audit before update on omnibus_outbox for each row execute function audit()`,
+		`alter function omnibus_outbox_number reset jit`) // as an earlier release has left it
+	o.create()
+
+	o.exec(fmt.Sprintf(insertRecord, "1"))
+	if o.count(`audit where jit = 'off'`) != 1 {
+		t.Error("the trigger ran with JIT")
+	}
+}
+
 func TestStatus_HasTheTimeOfTheCommit(t *testing.T) {
 	t.Parallel()
 	o := newOutbox(t)

@@ -101,7 +101,7 @@ func postgresDebeziumViewDDL(settings Debezium) string {
 
 func (postgres) debeziumSchema(t Table, settings, saved Debezium, order Order) string {
 	script := settings.tableDDL("uuid primary key default gen_random_uuid()", "jsonb") + ";\n"
-	script += postgresAddSerial + postgresDebeziumViewDDL(settings) + postgresGuard + relayTables
+	script += postgresAddSerial + postgresDebeziumViewDDL(settings) + postgresGuard + relayTables + backfillTable + ";\n"
 	if settings != saved {
 		script += "alter table {_relay} add column if not exists debezium text;\n" + settings.saveStatement() + ";\n"
 	}
@@ -112,11 +112,15 @@ func (d postgres) createDebezium(ctx context.Context, l *lease, settings, saved 
 	return execScript(ctx, l.db, postgresCreateIsolation, postgresCreateLock, d.debeziumSchema(l.Table, settings, saved, order))
 }
 
-func (d postgresView) reinsert(ctx context.Context, l *lease, tx querier, ids []int64, keepTimestamps bool) error {
-	columns, err := queryTableColumns(ctx, l, tx, `select attname::text,
+func (postgres) outboxColumns(ctx context.Context, l *lease, tx querier) ([]tableColumn, error) {
+	return queryTableColumns(ctx, l, tx, `select attname::text,
 			case when 'bytea'::regtype in (t.oid, typbasetype) then '::bytea' else '::text::' || format_type(atttypid, atttypmod) end,
 			'bytea'::regtype in (t.oid, typbasetype), typcategory = 'D', attnotnull and not atthasdef and attidentity = '', false
 		from pg_attribute join pg_type t on t.oid = atttypid where attrelid = {regclass} and attnum > 0 and attgenerated = ''`)
+}
+
+func (d postgresView) reinsert(ctx context.Context, l *lease, tx querier, ids []int64, keepTimestamps bool) error {
+	columns, err := d.outboxColumns(ctx, l, tx)
 	if err != nil {
 		return err
 	}

@@ -51,7 +51,9 @@ type queue struct {
 	// saving is held while the relay's tables change, until mu has the same changes. It is locked after heldKeys, and before mu.
 	saving     sync.Mutex
 	sweepLimit int // guarded by saving
-	completed  journal.CompletedSet
+	// rejectedKeys has the keys of the rejected rows that are not overtaken, or is nil if they must be read. It is guarded by saving.
+	rejectedKeys map[keyHash]bool
+	completed    journal.CompletedSet
 
 	mu struct {
 		sync.Mutex
@@ -60,7 +62,8 @@ type queue struct {
 		next         uint64
 		saved        uint64                           // next, as saved in the table
 		read         uint64                           // position up to which the first reader has read
-		known        idSet                            // the ids of all rows in pages, and in revoked
+		known        idSet                            // the ids of all rows in pages and in revoked, and of the deferred ones
+		topicIDs     map[string]int32                 // a number for each topic whose rows were read, from 1 on
 		partitionIDs map[broker.TopicPartition]int32  // a number for each partition that got rows, from 1 on
 		from         []uint64                         // by these numbers: rows before the position are finished, as saved checkpoints show
 		awaitingMove map[uint64]bool                  // rejected rows that are still to be moved
@@ -137,11 +140,20 @@ func (q *queue) isEmpty() bool {
 	return len(q.mu.known) == 0
 }
 
-// hasRoom reports whether more rows may get positions now.
-func (q *queue) hasRoom() bool {
+func (q *queue) isKnown(id int64) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return q.countLocked(q.mu.read) < unreadMax && q.countLocked(0) < openRowsMax
+	return q.mu.known.has(id)
+}
+
+// hasRoom reports whether more rows may get positions now.
+func (q *queue) hasRoom() bool { return q.hasRoomUpTo(unreadMax) }
+
+// hasRoomUpTo is hasRoom with another limit for the unread rows.
+func (q *queue) hasRoomUpTo(unread int64) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.countLocked(q.mu.read) < unread && q.countLocked(0) < openRowsMax
 }
 
 // rowsFrom returns rows from a position on that may exist, at most the given number.
@@ -253,6 +265,19 @@ func (q *queue) checkTables(ctx context.Context, on connection) error {
 	return nil
 }
 
+// warnOfInsertOrder warns once in the life of a Relay. It is not a trouble of the status, because no row waits for it.
+func (q *queue) warnOfInsertOrder(cause string) {
+	q.lease.orderWarning.Do(func() {
+		q.log.Warn("events are sent in the order of their inserts, which may differ from that of their commits", "error", cause)
+	})
+}
+
+// missingOrderTrigger returns a cause for warnOfInsertOrder.
+func missingOrderTrigger(t Table, purpose string) string {
+	return fmt.Sprintf("%s lacks the trigger that %s: run `omnibus relay init DATABASE --table %[1]s` as the table's owner, "+
+		"with --order insert if programs lock their rows first", t, purpose)
+}
+
 // rowRef is a row with its position.
 type rowRef struct {
 	position uint64
@@ -281,6 +306,7 @@ type page struct {
 	rows         []int64
 	sums         []checksum // nil until a page of format 1 is upgraded
 	partitionIDs []int32    // the number of each row's partition; 0 if it is not known, or absentPartition
+	topicIDs     []int32    // the number of each row's topic; 0 until a reader has returned the row
 }
 
 const (
@@ -294,7 +320,7 @@ const (
 func isPresent(partitionID int32) bool { return partitionID != absentPartition }
 
 func newPage(first uint64, rows []rowRef) page {
-	p := page{first, make([]int64, len(rows)), make([]checksum, len(rows)), make([]int32, len(rows))}
+	p := page{first, make([]int64, len(rows)), make([]checksum, len(rows)), make([]int32, len(rows)), make([]int32, len(rows))}
 	for i, r := range rows {
 		p.rows[i], p.sums[i] = r.id, r.sum
 	}
@@ -322,6 +348,7 @@ func parsePage(first uint64, text string) (page, error) {
 		}
 	}
 	p.partitionIDs = make([]int32, len(p.rows))
+	p.topicIDs = make([]int32, len(p.rows))
 	for i, id := range p.rows {
 		if id == noID {
 			p.partitionIDs[i] = absentPartition

@@ -40,28 +40,29 @@ type row struct {
 // Seek implements forwarder.Reader, like TryNext.
 func (r *reader) Seek(position uint64) {
 	r.next, r.ready, r.buffer, r.limit = position, nil, nil, readFirst
-	r.markReturned(0)
+	r.markReturned(0, "")
 }
 
-// markReturned records the position of the row that the reader returns next, 0 for none. It reports whether the position still has its row,
-// and whether pages must be saved first.
-func (r *reader) markReturned(position uint64) (there, edited bool) {
+// markReturned records the position and topic of the row that the reader returns next, 0 for none. It reports whether the position
+// still has its row, and whether pages must be saved first.
+func (r *reader) markReturned(position uint64, topic string) (there, edited bool) {
 	q := r.queue
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	p, _ := q.findLocked(position)
+	p, i := q.findLocked(position)
 	if p == nil {
 		delete(q.mu.returned, r.number)
 		return false, false
 	}
 	q.mu.returned[r.number] = position
+	p.topicIDs[i] = q.topicIDLocked(topic)
 	return true, len(q.mu.edited) > 0
 }
 
 func (r *reader) TryNext() (record *journal.Record, position uint64, ok bool, err error) {
 	for {
 		for len(r.ready) == 0 {
-			r.markReturned(0)
+			r.markReturned(0, "")
 			places := r.queue.rowsFrom(r.next, r.limit)
 			if len(places) == 0 {
 				r.ready, r.buffer = nil, nil
@@ -72,7 +73,8 @@ func (r *reader) TryNext() (record *journal.Record, position uint64, ok bool, er
 				return nil, 0, false, fmt.Errorf("read the outbox: %w", err)
 			}
 		}
-		there, edited := r.markReturned(r.ready[0].position) // the row may have been moved or revoked since it was read
+		// The row may have been moved or revoked since it was read.
+		there, edited := r.markReturned(r.ready[0].position, r.ready[0].record.Topic)
 		if edited {
 			if err := r.queue.flush(r.queue.ctx, r.queue.lease.db); err != nil {
 				return nil, 0, false, fmt.Errorf("save the positions of the outbox: %w", err)

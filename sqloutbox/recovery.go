@@ -20,6 +20,7 @@ func (l *lease) openQueue(ctx context.Context, again bool, log *slog.Logger) (*q
 	q := &queue{ctx: ctx, lease: l, resend: again, log: log, sweepLimit: sweepMax} // checkIdentity replaces the lease by one for the current table
 	q.mu.known, q.mu.partitionIDs, q.mu.from, q.mu.changed = make(idSet), make(map[broker.TopicPartition]int32), []uint64{0}, make(chan struct{})
 	q.mu.edited, q.mu.returned = make(map[uint64]bool), make(map[int64]uint64)
+	q.mu.topicIDs = make(map[string]int32)
 	if err := q.checkTables(ctx, l.db); err != nil {
 		return nil, err
 	}
@@ -30,6 +31,9 @@ func (l *lease) openQueue(ctx context.Context, again bool, log *slog.Logger) (*q
 	q.mu.next = q.mu.saved
 	before, err := q.loadCheckpointExtras(checkpoints)
 	if err != nil {
+		return nil, err
+	}
+	if err := q.noteEarlierOvertaking(ctx, &before); err != nil {
 		return nil, err
 	}
 	q.checkTimeline(ctx, before.Timeline)

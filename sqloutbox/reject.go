@@ -117,8 +117,12 @@ func (q *queue) moveToRejected(
 		return nil, nil
 	}
 	if err != nil {
+		q.rejectedKeys = nil // the commit may have succeeded
 		q.stopIfFatal(err)
 		return nil, err
+	}
+	if len(moved) > 0 {
+		q.rejectedKeys = nil
 	}
 	q.markRowsRemoved(moved...)
 	return moved, nil

@@ -38,6 +38,8 @@ type Relay struct {
 	generation atomic.Int64
 	// orderWarning outlasts leases, so that it is logged once.
 	orderWarning sync.Once
+	// waitingMax replaces the constant in tests.
+	waitingMax int64
 	// polls are the calls of Backlog.
 	polls struct {
 		sync.Mutex
@@ -166,6 +168,8 @@ func (r *Relay) runLease(ctx context.Context, table Table, log *slog.Logger, tro
 	defer l.close()
 	l.rowBytesMax = requestBytesMax(r.Config)
 	l.orderWarning = &r.orderWarning
+	l.holdsKeys = r.HoldKeys
+	l.waitingMax = cmp.Or(r.waitingMax, waitingMax)
 	defer func() {
 		stop(nil) // limits the time for resign
 		lastErr := ""
@@ -203,7 +207,11 @@ func (r *Relay) runLease(ctx context.Context, table Table, log *slog.Logger, tro
 	r.working.Store(true)
 	defer r.working.Store(false)
 	log.Info("relaying", "relay", relayName(), "generation", l.generation)
+	upkeep, endUpkeep := context.WithCancel(working)
+	var keeping sync.WaitGroup
+	keeping.Go(func() { q.lease.dialect.runUpkeep(upkeep, q) })
 	err = q.runPositionAssigner(working, trouble)
+	endUpkeep()
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), drainTimeout)
 	defer cancel()
 	defer time.AfterFunc(shutdownTimeout, end).Stop()
@@ -211,6 +219,7 @@ func (r *Relay) runLease(ctx context.Context, table Table, log *slog.Logger, tro
 		cancel()
 	}
 	p.Shutdown(last) // records without an outcome are left to the next relay
+	keeping.Wait()
 	if errors.Is(err, errTakenOver) && l.wasConverted(statements) {
 		err = errConverted
 	}

@@ -1,11 +1,15 @@
 package sqloutbox_test
 
 import (
+	"os"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/internal/sim/mysqltest"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
+	"github.com/omnibus-kafka/omnibus/kafkatest"
 	"github.com/omnibus-kafka/omnibus/sqloutbox"
 )
 
@@ -59,6 +63,79 @@ func TestRetry_KeepsTheOrderOfAKey(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestRetry_LeavesARowBehindWhichALaterOneWasSent(t *testing.T) {
+	inEachDatabase(t, func(o *outbox, translate func(string) string) {
+		o.create()
+		insert := func(values string) {
+			o.exec(translate("insert into omnibus_outbox (topic, `key`, value, headers) values " + values))
+		}
+		topics := kafkatest.Start(o, kafkatest.Topic("orders", 1), kafkatest.Topic("other", 1))
+		relay := func() (end func()) { return o.run(&sqloutbox.Relay{Config: omnibus.Config{Brokers: topics.Brokers()}}) }
+
+		// The later rows of a, b and c come with the rejected one, after it, and under the next relay. d has only an earlier one.
+		insert(`('orders', 'd', 'd1', null), ('orders', 'a', 'a1', '[]'), ('orders', 'a', 'a2', null), ('orders', 'b', 'b1', '[]'),
+			('orders', 'c', 'c1', '[]'), ('orders', 'd', 'd2', '[]'), ('other', 'd', '', null), ('or ders', 'e', 'e1', null)`)
+		end := relay()
+		o.awaitRefused(5)
+		insert(`('orders', 'b', 'b2', null), ('orders', 'e', 'e2', null)`)
+		o.awaitRefused(5)
+		end()
+		defer relay()()
+		insert(`('orders', 'c', 'c2', null)`)
+		o.awaitRefused(5)
+
+		o.exec(`update omnibus_outbox_refused set topic = 'orders', headers = null`)
+		o.retry(sqloutbox.RetryOptions{}, 1, 4)
+		o.awaitRefused(4)
+		o.retry(sqloutbox.RetryOptions{Key: []byte("a"), Unordered: true}, 1, 0)
+		o.awaitRefused(3)
+		if got, want := valuesOf(topics, "orders"), "d1 a2 b2 e2 c2 d2 a1"; got != want {
+			o.Errorf("the topic has %s, want %s", got, want)
+		}
+	})
+}
+
+func TestRetry_LeavesARowIfALaterOneIsCommittedMeanwhile(t *testing.T) {
+	inEachDatabase(t, func(o *outbox, translate func(string) string) {
+		o.create()
+		o.exec(translate("insert into omnibus_outbox (topic, `key`, headers) values ('orders', 'k', '[]')"))
+		end := o.run(&sqloutbox.Relay{})
+		o.awaitRefused(1)
+		end()
+
+		waiting := `pg_locks where not granted`
+		if o.server == nil {
+			waiting = `information_schema.processlist where info like 'insert into%'`
+		}
+		commit := o.beginWith(translate("insert into omnibus_outbox (topic, `key`) values ('orders', 'k')"))
+		var retrying sync.WaitGroup
+		retrying.Go(func() {
+			if moved, left, err := sqloutbox.DefaultTable.Retry(o.Context(), o.db, sqloutbox.RetryOptions{}); moved != 0 || left != 1 || err != nil {
+				o.Errorf("Retry = %d, %d, %v; want the row to stay", moved, left, err)
+			}
+		})
+		testutil.Eventually(o, "the retry waits", func() bool { return o.count(waiting) > 0 })
+		commit()
+		retrying.Wait()
+	})
+}
+
+// The relays of earlier releases made no note of what they sent after a rejected row.
+func TestRetry_LeavesTheRowsOfAnEarlierRelease(t *testing.T) {
+	t.Parallel()
+	o := newOutbox(t)
+	tables, err := os.ReadFile("testdata/format-3.sql")
+	if err != nil {
+		t.Fatal(err)
+	}
+	o.exec(string(tables), `update omnibus_outbox_refused set key = 'of its own'`)
+	o.retry(sqloutbox.RetryOptions{}, 0, 1)
+
+	defer o.relay()()
+	o.awaitRefused(1)
+	o.retry(sqloutbox.RetryOptions{}, 0, 1)
 }
 
 func TestRetry_KeepsTimestampsOnlyIfAsked(t *testing.T) {
@@ -121,7 +198,7 @@ func TestDebezium_KeepsAViewThatExists(t *testing.T) {
 		serial, key, nulls := "generated always as identity", "convert_to(who, 'UTF8') as key", "null::json as headers, 0 as partition, now() as created_at"
 		settings := sqloutbox.Debezium{}
 		if o.server == nil { // MySQL, whose row -1 needs two columns
-			settings = sqloutbox.Debezium{RouteColumn: "kind", PayloadColumn: "body"}
+			settings = sqloutbox.Debezium{RouteColumn: "kind", KeyColumn: "who", PayloadColumn: "body"}
 			serial, key, nulls = "auto_increment", "who as `key`", "null as headers, 0 as `partition`, null as created_at"
 		}
 		view := `create or replace view omnibus_outbox_rows as select omnibus_id as id, kind as topic, ` + key + `, body as value`

@@ -149,6 +149,9 @@ func (p *positionAssigner) releaseRevokedRows(ctx context.Context) error {
 		}
 		p.mu.revoked = slices.Clone(p.mu.revoked[len(revoked):])
 		p.mu.Unlock()
+		if slices.ContainsFunc(revoked, func(r rowRef) bool { return r.sum != 0 }) { // the update may have given them other topics too
+			p.forgetDeferredRows()
+		}
 		return nil
 	}
 }
@@ -160,6 +163,30 @@ func (q *queue) recheckPendingRows(ctx context.Context) error {
 	read := q.mu.read
 	q.mu.Unlock()
 	return q.revokeChangedRows(ctx, q.lease.pinnedConnection(), read, func(to int32) bool { return to == 0 })
+}
+
+// stepRecheck is recheckPendingRows for one page of rows, so that new rows need not wait for all.
+func (p *positionAssigner) stepRecheck(ctx context.Context) error {
+	if p.recheck.from >= p.recheck.to {
+		return nil
+	}
+	rows := p.selectRows(p.recheck.from, p.recheck.to, pageMax, func(to int32) bool { return to == 0 })
+	if len(rows) == 0 {
+		p.recheck = positionRange{}
+		return nil
+	}
+
+	began := time.Now()
+	different, err := p.lease.changedRows(ctx, p.lease.pinnedConnection(), rows)
+	if err != nil {
+		return err
+	}
+	p.recheck.from = rows[len(rows)-1].position + 1
+	p.auditAt = p.auditAt.Add(auditFactor * time.Since(began))
+	if len(different) > 0 { // one statement has probably changed more rows, which must keep their order
+		return p.recheckPendingRows(ctx)
+	}
+	return nil
 }
 
 // revokeChangedRows revokes the positions before end whose rows are different or missing, as far as their page.partitionIDs is selected.

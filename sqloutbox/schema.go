@@ -30,12 +30,13 @@ const (
 )
 
 // Order selects the order in which the events of different transactions are sent. The zero value keeps the order that was last
-// chosen for a table. If none was, it is OrderCommit in Postgres, and OrderInsert in MySQL and MariaDB. In SQLite both are the same.
+// chosen for a table. If none was, it is OrderCommit. In SQLite both are the same.
 type Order string
 
 const (
-	// OrderCommit numbers events as their transactions commit, so the statements of a transaction may have any order. It costs an
-	// update of each event. MySQL and MariaDB do not have it.
+	// OrderCommit sends the events of a key in the order of their commits, so the statements of a transaction may have any order. In
+	// Postgres it costs an update of each event. In MySQL and MariaDB each event locks its key, so transactions that lock in different
+	// orders can deadlock.
 	OrderCommit Order = "commit"
 	// OrderInsert numbers events as they are inserted. A transaction must lock or write the row that an event is about before that.
 	OrderInsert Order = "insert"
@@ -131,26 +132,23 @@ func (t Table) postgresSchema(o CreateOptions) string {
 }
 
 // Schema returns the statements that create the outbox and the relay's tables. Those for [LayoutDebezium] can run only once, and
-// are for a table without an auto_increment column. They end with triggers, between `delimiter` lines for MySQL's client.
-// [Table.Create] has none of these limits.
-func (t MySQLTable) Schema(l Layout) string {
-	if l == LayoutDebezium {
-		return mysql{}.debeziumSchema(t.table, Debezium{}.withDefaults())
+// are for a table without an auto_increment column. The statements need one session, and have triggers between `delimiter` lines for
+// MySQL's client. They apply [OrderCommit] whatever was chosen before. [Table.Create] has none of these limits.
+func (t MySQLTable) Schema(l Layout) string { return t.schema(CreateOptions{Layout: l}) }
+
+// SchemaWith is like [MySQLTable.Schema], with all options. It fails if they are not valid.
+func (t MySQLTable) SchemaWith(o CreateOptions) (string, error) {
+	if err := o.Validate(); err != nil {
+		return "", err
 	}
-	return mysql{}.schema(t.table)
+	return t.schema(o), nil
 }
 
-// SchemaWith is like [MySQLTable.Schema], with all options. It fails if they are not valid, or have [OrderCommit].
-func (t MySQLTable) SchemaWith(o CreateOptions) (string, error) {
-	switch err := o.Validate(); {
-	case err != nil:
-		return "", err
-	case o.Order == OrderCommit:
-		return "", errMySQLOrder
-	case o.Layout == LayoutDebezium:
-		return mysql{}.debeziumSchema(t.table, o.Debezium.withDefaults()), nil
+func (t MySQLTable) schema(o CreateOptions) string {
+	if o.Layout == LayoutDebezium {
+		return mysql{}.debeziumSchema(t.table, o.Debezium.withDefaults(), o.Order)
 	}
-	return mysql{}.schema(t.table), nil
+	return mysql{}.schema(t.table, o.Order)
 }
 
 // Create creates the tables of Schema, in Postgres, MySQL, MariaDB or SQLite.

@@ -8,6 +8,7 @@ import (
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/internal/broker"
 	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
+	"github.com/omnibus-kafka/omnibus/internal/cluster"
 	"github.com/omnibus-kafka/omnibus/internal/forwarder"
 	"github.com/omnibus-kafka/omnibus/internal/journal"
 )
@@ -17,7 +18,10 @@ import (
 // openProducer returns the producer that sends the rows.
 func (q *queue) openProducer(ctx context.Context, config omnibus.Config) (*omnibus.Producer, error) {
 	q.tracer, config.Journal = findRelayTracer(config.Interceptors), queueJournal{q}
-	return omnibus.Open(ctx, config)
+	created := &cluster.Creations{OnCreated: func(topic string) {
+		q.log.Info("a topic was missing, and has been created: if its name is misspelt, no consumer reads its rows", "topic", topic)
+	}}
+	return omnibus.Open(cluster.WithCreations(ctx, created), config)
 }
 
 // queueJournal is the omnibus.Journal of the relay's producer.

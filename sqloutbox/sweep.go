@@ -27,6 +27,8 @@ type sweepBatch struct {
 	rows  []rowRef
 	pages []int64
 	left  []pageUpdate
+	// rejectedKeys has the checksum.topicAndKeyHash of rows that are still to be moved. Later rows stay until then: see overtakenNote.
+	rejectedKeys map[int32]bool
 }
 
 // sweepFinishedRows removes some of the finished rows, and their positions. A row that was updated since it was read stays, and gets a new
@@ -51,7 +53,14 @@ func (q *queue) sweepFinishedRows(ctx context.Context) error {
 		if err := q.lease.lockState(ctx, tx); err != nil {
 			return err
 		}
+		overtaken, err := q.findOvertaken(ctx, tx, done.rows)
+		if err != nil {
+			return err
+		}
 		if updated, err = q.lease.deleteRows(ctx, tx, done.rows); err != nil {
+			return err
+		}
+		if err := q.lease.markOvertaken(ctx, tx, overtaken); err != nil { // after the outbox, which is the order of Retry's locks
 			return err
 		}
 		if err := q.lease.updatePages(ctx, tx, done.left); err != nil {
@@ -84,6 +93,7 @@ func (q *queue) nextSweepBatch() (done sweepBatch) {
 	defer q.mu.Unlock()
 	missing := q.mu.missing
 	q.mu.sweepDue, q.mu.missing = false, nil
+	done.rejectedKeys = make(map[int32]bool)
 	for i := range q.mu.pages {
 		p, before := &q.mu.pages[i], len(done.rows)
 		if empty := q.addFinishedLocked(p, &done); empty && p.end() <= q.mu.saved { // otherwise the next relay would use its positions again
@@ -105,7 +115,10 @@ func (q *queue) addFinishedLocked(p *page, done *sweepBatch) (empty bool) {
 		position := p.first + uint64(i)
 		switch {
 		case to == absentPartition:
-		case to == 0 || position >= q.mu.from[to] || q.mu.awaitingMove[position]:
+		case q.mu.awaitingMove[position]:
+			done.rejectedKeys[p.sums[i].topicAndKeyHash()] = true
+			empty = false
+		case to == 0 || position >= q.mu.from[to] || done.rejectedKeys[p.sums[i].topicAndKeyHash()]:
 			empty = false
 		case !q.completed.Has(position):
 			if empty = false; len(q.mu.missing) < journal.MissingMax {

@@ -43,7 +43,7 @@ func (exec pgxExecer[Tag]) ExecContext(ctx context.Context, query string, args .
 }
 
 // Insert writes records into the default table, within the caller's transaction. They are sent to Kafka once the transaction is
-// committed. With [OrderInsert], as in MySQL, call Insert after the statement that locks or writes the row which the event is about.
+// committed. With [OrderInsert], call Insert after the statement that locks or writes the row which the event is about.
 // For MySQL and MariaDB, see [Table.MySQL]. For serializers and traces, see [ForTopic].
 //
 // A record's Timestamp becomes the row's created_at. An impossible topic, partition or timestamp is an error that matches

@@ -394,5 +394,5 @@ func TestView_ThatOmitsARowIsReported(t *testing.T) {
 	o.exec(sqloutbox.DefaultTable.Schema(sqloutbox.LayoutDebezium), replaceView(`aggregatetype::text`, `aggregateid`, `null::json`)+` where type <> 'draft'`,
 		`insert into omnibus_outbox (aggregatetype, aggregateid, type) values ('orders', 'k', 'draft')`)
 	defer o.relay()()
-	o.awaitTrouble("the view omits row 2")
+	o.awaitTrouble("the view omits row 3") // the trial of the trigger and the insert have taken numbers
 }

@@ -17,61 +17,92 @@ import (
 	"testing"
 	"time"
 
+	"github.com/omnibus-kafka/omnibus/internal/sim/mysqltest"
 	"github.com/omnibus-kafka/omnibus/internal/sim/pgtest"
 	"github.com/omnibus-kafka/omnibus/internal/testutil"
+	"github.com/omnibus-kafka/omnibus/sqloutbox"
 )
 
 const (
-	costRounds  = 7
 	costWriters = 8
-	costOrders  = 10_000
+	costOrders  = 1000
 	costBacklog = 50_000
 )
 
 // costedOutbox is an outbox with its relay, and the rates of the rounds.
 type costedOutbox struct {
-	program, table string
-	commits, rows  []float64
+	program, table            string
+	commits, hotCommits, rows []float64
+}
+
+// inEachDurableShop runs a subtest with an empty database on each server, which syncs its commits.
+func inEachDurableShop(t *testing.T, test func(*shop)) {
+	run := func(s *shop) {
+		defer s.db.Close()
+		s.db.SetMaxIdleConns(costWriters)
+		s.exec(`create table orders (id bigint primary key, state text)`, `insert into orders (id) values (0)`)
+		for n := 1; n < costOrders; n *= 2 {
+			s.exec(fmt.Sprintf(`insert into orders (id) select id + %d from orders where id < %d`, n, costOrders-n))
+		}
+		test(s)
+	}
+
+	t.Run("Postgres", func(t *testing.T) {
+		server := pgtest.Start(t)
+		db, err := sql.Open("pgx", server.URL())
+		if err != nil {
+			t.Fatal(err)
+		}
+		run(&shop{T: t, db: db, url: server.URL()})
+	})
+
+	products, err := mysqltest.Installed()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, product := range products {
+		t.Run(product.Name, func(t *testing.T) {
+			server := product.Start(t, "--character-set-server=utf8mb4")
+			name, db := server.NewDatabase(t)
+			run(&shop{T: t, db: db, url: server.URL(name), mysql: server})
+		})
+	}
 }
 
 // TestPerfRelay_CostOfTheOrderOfCommits measures both orders in turns. With OMNIBUS_TEST_EARLIER, an earlier command has the order of inserts.
 // The figures in docs/benchmarks.md come from this test.
 func TestPerfRelay_CostOfTheOrderOfCommits(t *testing.T) {
-	program, earlier := buildCommand(t), os.Getenv("OMNIBUS_TEST_EARLIER")
+	program := buildCommand(t)
 	broker := startServe(t, program, "--listen", "127.0.0.1:0", "--data", t.TempDir(), "--no-sync")
-	for name, layout := range map[string]shopLayout{"records": shopRecords, "Debezium": shopDebezium} {
+	for name, layout := range shopLayouts {
 		t.Run(name, func(t *testing.T) {
-			server := pgtest.Start(t)
-			db, err := sql.Open("pgx", server.URL())
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer db.Close()
-			db.SetMaxIdleConns(costWriters)
-			s := &shop{T: t, db: db, url: server.URL()}
-			s.exec(fmt.Sprintf(`create table orders as select id, '' as state from generate_series(0, %d) id`, costOrders),
-				`alter table orders add primary key (id)`)
-
-			byInsert := &costedOutbox{program: cmp.Or(earlier, program), table: "by_insert"}
-			byCommit := &costedOutbox{program: program, table: "by_commit"}
-			flags := slices.Concat(layout.flags, []string{"--table", byInsert.table})
-			if earlier == "" {
-				flags = append(flags, "--order", "insert")
-			}
-			s.init(byInsert.program, flags...)
-			s.init(byCommit.program, slices.Concat(layout.flags, []string{"--table", byCommit.table})...)
-
-			for range costRounds {
-				for _, o := range []*costedOutbox{byInsert, byCommit} {
-					insert := strings.Replace(layout.insert, "omnibus_outbox", o.table, 1)
-					o.commits = append(o.commits, s.commitRate(insert))
-					o.rows = append(o.rows, s.relayRate(o, insert, broker.addr))
-				}
-			}
-			compareRates(t, "transactions", byInsert.commits, byCommit.commits, 0.75)
-			compareRates(t, "relayed rows", byInsert.rows, byCommit.rows, 0.9)
+			inEachDurableShop(t, func(s *shop) { s.compareOrders(program, layout, broker.addr) })
 		})
 	}
+}
+
+func (s *shop) compareOrders(program string, layout shopLayout, broker string) {
+	byInsert := &costedOutbox{program: cmp.Or(os.Getenv("OMNIBUS_TEST_EARLIER"), program), table: "by_insert"}
+	byCommit := &costedOutbox{program: program, table: "by_commit"}
+	s.init(byInsert.program, slices.Concat(layout.flags, []string{"--table", byInsert.table, "--order", "insert"})...)
+	s.init(byCommit.program, slices.Concat(layout.flags, []string{"--table", byCommit.table})...)
+
+	for range numberFromEnvironment(s.T, "OMNIBUS_TEST_ROUNDS", 7) {
+		for _, o := range []*costedOutbox{byInsert, byCommit} {
+			insert := s.translate(strings.Replace(layout.insert, "omnibus_outbox", o.table, 1))
+			o.commits = append(o.commits, s.commitRate(insert, costOrders))
+			o.hotCommits = append(o.hotCommits, s.commitRate(insert, 1))
+			o.rows = append(o.rows, s.relayRate(o, insert, broker))
+		}
+	}
+
+	least := 0.75
+	if s.mysql != nil {
+		least = 0.7
+	}
+	compareRates(s.T, "transactions", byInsert.commits, byCommit.commits, least)
+	compareRates(s.T, "transactions of one key", byInsert.hotCommits, byCommit.hotCommits, 0)
+	compareRates(s.T, "relayed rows", byInsert.rows, byCommit.rows, 0.9)
 }
 
 func compareRates(t *testing.T, what string, byInsert, byCommit []float64, least float64) {
@@ -90,15 +121,16 @@ func compareRates(t *testing.T, what string, byInsert, byCommit []float64, least
 // costValue is an event of 200 bytes.
 var costValue = `{"text": "` + strings.Repeat("x", 188) + `"}`
 
-// commitRate returns the rate of transactions with one update and one event.
-func (s *shop) commitRate(insert string) float64 {
+// commitRate returns the rate of transactions with one update and one event, on a number of orders.
+func (s *shop) commitRate(insert string, orders int) float64 {
+	update := s.translate(`update orders set state = $1 where id = $2`)
 	transact := func(id int) error {
 		tx, err := s.db.Begin()
 		if err != nil {
 			return err
 		}
 		defer tx.Rollback()
-		if _, err := tx.Exec(`update orders set state = 'paid' where id = $1`, id); err != nil {
+		if _, err := tx.Exec(update, strconv.FormatInt(s.states.Add(1), 10), id); err != nil {
 			return err
 		}
 		if _, err := tx.Exec(insert, strconv.Itoa(id), costValue); err != nil {
@@ -113,7 +145,7 @@ func (s *shop) commitRate(insert string) float64 {
 	for range costWriters {
 		writing.Go(func() {
 			for time.Since(began) < time.Second {
-				if err := transact(rand.IntN(costOrders)); err != nil {
+				if err := transact(rand.IntN(orders)); err != nil {
 					s.Error(err)
 					return
 				}
@@ -127,13 +159,20 @@ func (s *shop) commitRate(insert string) float64 {
 
 // relayRate adds a backlog, and returns the rate at which a new relay empties the outbox.
 func (s *shop) relayRate(o *costedOutbox, insert, broker string) float64 {
-	many := strings.NewReplacer("values (", "select ", "$1, $2)", "i, $1 from generate_series(1, 1000) i").Replace(insert)
-	for range costBacklog / 1000 {
+	many := strings.NewReplacer("values (", "select ", "$1, $2)", "id, $1 from orders", "?, ?)", "id, ? from orders").Replace(insert)
+	for range costBacklog / costOrders {
 		if _, err := s.db.Exec(many, costValue); err != nil {
 			s.Fatal(err)
 		}
 	}
-	rows := s.count(`select count(*) from ` + o.table)
+	waiting := func() int {
+		status, err := sqloutbox.Table(o.table).Status(s.Context(), s.db)
+		if err != nil {
+			s.Fatal(err)
+		}
+		return int(status.Rows)
+	}
+	rows := waiting()
 
 	relay := exec.CommandContext(s.Context(), o.program, "relay", s.url, "--table", o.table, "--brokers", broker)
 	began := time.Now()
@@ -144,11 +183,13 @@ func (s *shop) relayRate(o *costedOutbox, insert, broker string) float64 {
 	for _, hasPages := range []bool{true, false} {
 		testutil.Eventually(s, "the relay sends the backlog", func() bool { return s.count(`select count(*) from `+o.table+`_order`) > 0 == hasPages })
 	}
-	testutil.Eventually(s, "the outbox is empty", func() bool { return s.count(`select count(*) from `+o.table) == 0 })
+	testutil.Eventually(s, "the outbox is empty", func() bool { return waiting() == 0 })
 	took := time.Since(began)
 
 	relay.Process.Signal(os.Interrupt)
 	relay.Wait()
-	s.exec(`vacuum ` + o.table)
+	if s.mysql == nil {
+		s.exec(`vacuum ` + o.table)
+	}
 	return float64(rows) / took.Seconds()
 }

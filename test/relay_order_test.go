@@ -10,6 +10,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"os/exec"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -21,9 +22,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/omnibus-kafka/omnibus/internal/sim/mysqltest"
 	"github.com/omnibus-kafka/omnibus/internal/sim/pgtest"
 	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
+	"github.com/omnibus-kafka/omnibus/sqloutbox"
 )
 
 const (
@@ -40,12 +43,16 @@ type shop struct {
 	kafka   *kafkatest.Kafka
 	admin   *kadm.Client
 	db      *sql.DB
-	url     string       // for relays
-	states  atomic.Int64 // that writers in Go have used
+	url     string            // for relays
+	mysql   *mysqltest.Server // nil in Postgres
+	states  atomic.Int64      // that writers in Go have used
 }
 
+// shopMaker creates the tables of a shop.
+type shopMaker func(t *testing.T, db *sql.DB, url string, historyStatements ...string) *shop
+
 // newShops returns a function that creates the tables of a shop and an empty topic. The shops of a test share a broker, one after the other.
-func newShops(t *testing.T) func(t *testing.T, db *sql.DB, url string, historyStatements ...string) *shop {
+func newShops(t *testing.T) shopMaker {
 	if testing.Short() {
 		t.Skip("it needs Kafka and a database")
 	}
@@ -79,6 +86,33 @@ const postgresHistory = `
 	create role app login;
 	grant select, update on orders to app`
 
+const mysqlHistory = `create trigger remember after update on orders for each row insert into history (id, state) values (new.id, new.state)`
+
+// inEachShop runs a subtest with a shop in Postgres, and in each installation of MySQL. They share the topic, so they run in turns.
+func inEachShop(t *testing.T, newShop shopMaker, test func(*shop)) {
+	t.Run("Postgres", func(t *testing.T) {
+		server := startShopServer(t)
+		db := server.Open()
+		db.SetMaxIdleConns(shopWriters)
+		test(newShop(t, db, server.URL(), postgresHistory))
+	})
+
+	products, err := mysqltest.Installed()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, product := range products {
+		t.Run(product.Name, func(t *testing.T) {
+			server := product.Start(t, "--character-set-server=utf8mb4")
+			name, db := server.NewDatabase(t)
+			db.SetMaxIdleConns(shopWriters)
+			s := newShop(t, db, server.URL(name), mysqlHistory)
+			s.mysql = server
+			test(s)
+		})
+	}
+}
+
 func startShopServer(t *testing.T) *pgtest.Server { return pgtest.Start(t, "fsync=off") }
 
 func asApplication(url string) string { return strings.Replace(url, "test@", "app@", 1) }
@@ -102,7 +136,11 @@ func (s *shop) count(query string) (n int) {
 
 func (s *shop) commits() int { return s.count(`select coalesce(max(n), 0) from history`) }
 func (s *shop) waiting() int {
-	return s.count(`select count(*) from omnibus_outbox where concat(id) <> '-1'`)
+	status, err := sqloutbox.DefaultTable.Status(s.Context(), s.db)
+	if err != nil {
+		s.Fatal(err)
+	}
+	return int(status.Rows)
 }
 
 func (s *shop) init(program string, flags ...string) {
@@ -182,13 +220,19 @@ func numberFromEnvironment(t *testing.T, name string, byDefault int) int {
 	return n
 }
 
+// awaitSent waits until the outbox is empty. It fails the test if the number of rows stops falling.
+func (s *shop) awaitSent() {
+	s.Helper()
+	for left := s.waiting(); left > 0; left = s.waiting() {
+		testutil.Eventually(s, "the outbox has fewer rows", func() bool { return s.waiting() < left })
+	}
+}
+
 // wrongOrders sends the remaining rows, and empties the topic. It returns for how many orders the events differed from the history.
 func (s *shop) wrongOrders() (wrong int) {
 	s.Helper()
 	kill := s.startRelay(s.program)
-	for left := s.waiting(); left > 0; left = s.waiting() {
-		testutil.Eventually(s, "the outbox has fewer rows", func() bool { return s.waiting() < left })
-	}
+	s.awaitSent()
 	kill()
 
 	sent, committed := s.takeEvents(), s.history()
@@ -214,13 +258,19 @@ func (s *shop) wantOrderOfCommits() {
 // takeEvents returns the states in the topic by order, and deletes the records.
 func (s *shop) takeEvents() map[string][]string {
 	states := make(map[string][]string)
-	kafkatest.EachRecord(s, s.kafka.Brokers(), shopTopic, func(r *kgo.Record) {
+	s.takeRecords(func(r *kgo.Record) {
 		var event struct{ State string }
 		if err := json.Unmarshal(r.Value, &event); err != nil {
 			s.Fatalf("%s: %v", r.Value, err)
 		}
 		states[string(r.Key)] = append(states[string(r.Key)], event.State)
 	})
+	return states
+}
+
+// takeRecords reads the topic, and deletes its records.
+func (s *shop) takeRecords(each func(*kgo.Record)) {
+	kafkatest.EachRecord(s, s.kafka.Brokers(), shopTopic, each)
 
 	ends, err := s.admin.ListEndOffsets(s.Context(), shopTopic)
 	if err == nil {
@@ -229,7 +279,6 @@ func (s *shop) takeEvents() map[string][]string {
 	if err != nil {
 		s.Fatal(err)
 	}
-	return states
 }
 
 func (s *shop) history() map[string][]string {
@@ -265,21 +314,39 @@ var (
 		flags:  []string{"--layout", "debezium", "--topic-pattern", shopTopic},
 		insert: `insert into omnibus_outbox (aggregatetype, type, aggregateid, payload) values ('order', 'Changed', $1, $2)`,
 	}
+	shopLayouts = map[string]shopLayout{"records": shopRecords, "Debezium": shopDebezium}
 )
 
-// shopWriting is how writers in Go use Postgres.
+// translate returns a statement of Postgres for the shop's database. Its parameters must be in order.
+func (s *shop) translate(statement string) string {
+	if s.mysql == nil {
+		return statement
+	}
+	return strings.NewReplacer("$1", "?", "$2", "?", "key_text", "`key`", "value_text", "value").Replace(statement)
+}
+
+// shopWriting is how writers in Go use the database.
 type shopWriting struct {
 	shopLayout
 	isolation   sql.IsolationLevel
 	updateFirst bool
 }
 
-// write starts the writers, and returns the function that stops them.
-func (s *shop) write(url string, w shopWriting) (stop func()) {
+// open connects to the shop's database at an address.
+func (s *shop) open(url string) *sql.DB {
+	if s.mysql != nil {
+		return mysqltest.Open(s.mysql.Config(path.Base(url)))
+	}
 	db, err := sql.Open("postgres", url)
 	if err != nil {
 		s.Fatal(err)
 	}
+	return db
+}
+
+// write starts the writers, and returns the function that stops them.
+func (s *shop) write(url string, w shopWriting) (stop func()) {
+	db := s.open(url)
 	db.SetMaxIdleConns(shopWriters)
 	ctx, cancel := context.WithCancel(s.Context())
 	var writing sync.WaitGroup
@@ -294,7 +361,7 @@ func (s *shop) write(url string, w shopWriting) (stop func()) {
 		random := rand.New(rand.NewPCG(1, uint64(writer)))
 		writing.Go(func() {
 			for ctx.Err() == nil {
-				err := w.setState(db, random.IntN(shopOrders), strconv.FormatInt(s.states.Add(1), 10))
+				err := s.setState(db, w, random.IntN(shopOrders))
 				failure, ok := errors.AsType[*pq.Error](err)
 				conflicted := ok && failure.Code == "40001" && w.isolation == sql.LevelSerializable
 				if err != nil && !conflicted {
@@ -307,19 +374,27 @@ func (s *shop) write(url string, w shopWriting) (stop func()) {
 	return stop
 }
 
-func (w shopWriting) setState(db *sql.DB, id int, state string) error {
+// setState gives an order a new state, and inserts its event.
+func (s *shop) setState(db *sql.DB, w shopWriting, id int) error {
 	tx, err := db.BeginTx(context.Background(), &sql.TxOptions{Isolation: w.isolation})
 	if err != nil {
 		return err
 	}
 	defer tx.Rollback()
 
-	statements := []string{w.insert, `update orders set state = $2::jsonb ->> 'state' where id = $1`}
+	state := strconv.FormatInt(s.states.Add(1), 10)
+	statements := []struct {
+		text string
+		args []any
+	}{
+		{w.insert, []any{strconv.Itoa(id), fmt.Sprintf(`{"state": %q}`, state)}},
+		{`update orders set state = $1 where id = $2`, []any{state, id}},
+	}
 	if w.updateFirst {
 		slices.Reverse(statements)
 	}
 	for _, statement := range statements {
-		if _, err := tx.Exec(statement, id, fmt.Sprintf(`{"state": %q}`, state)); err != nil {
+		if _, err := tx.Exec(s.translate(statement.text), statement.args...); err != nil {
 			return err
 		}
 	}
@@ -375,33 +450,35 @@ func TestRelay_SendsInTheOrderOfCommits(t *testing.T) {
 func TestRelay_GoesOnWhileItsTableIsConverted(t *testing.T) {
 	t.Parallel()
 	newShop := newShops(t)
-	for name, layout := range map[string]shopLayout{"records": shopRecords, "Debezium": shopDebezium} {
+	for name, layout := range shopLayouts {
 		t.Run(name, func(t *testing.T) {
-			server := startShopServer(t)
-			s := newShop(t, server.Open(), server.URL(), postgresHistory)
-			earlier := os.Getenv("OMNIBUS_TEST_EARLIER")
-			if earlier != "" {
-				s.init(earlier, layout.flags...)
-			} else {
-				earlier = s.program
-				s.init(earlier, slices.Concat(layout.flags, []string{"--order", "insert"})...)
-			}
-
-			stop := s.write(server.URL(), shopWriting{shopLayout: layout, updateFirst: true})
-			s.awaitCommits(3000)
-			kill := s.startRelay(earlier)
-			s.awaitRecords()
-			t.Logf("%d rows wait", s.waiting())
-			s.init(s.program, "--order", "commit")
-			s.awaitCommits(s.commits() + 1000)
-			kill()
-			stop()
-
-			stop = s.write(server.URL(), shopWriting{shopLayout: layout})
-			s.killRelays()
-			s.awaitCommits(s.commits() + 1000)
-			stop()
-			s.wantOrderOfCommits()
+			inEachShop(t, newShop, func(s *shop) { s.convertUnderLoad(layout) })
 		})
 	}
+}
+
+func (s *shop) convertUnderLoad(layout shopLayout) {
+	earlier := os.Getenv("OMNIBUS_TEST_EARLIER")
+	if earlier != "" {
+		s.init(earlier, layout.flags...)
+	} else {
+		earlier = s.program
+		s.init(earlier, slices.Concat(layout.flags, []string{"--order", "insert"})...)
+	}
+
+	stop := s.write(s.url, shopWriting{shopLayout: layout, updateFirst: true})
+	s.awaitCommits(3000)
+	kill := s.startRelay(earlier)
+	s.awaitRecords()
+	s.Logf("%d rows wait", s.waiting())
+	s.init(s.program, "--order", "commit")
+	s.awaitCommits(s.commits() + 1000)
+	kill()
+	stop()
+
+	stop = s.write(s.url, shopWriting{shopLayout: layout})
+	s.killRelays()
+	s.awaitCommits(s.commits() + 1000)
+	stop()
+	s.wantOrderOfCommits()
 }

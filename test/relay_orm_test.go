@@ -2,6 +2,7 @@ package test
 
 import (
 	"fmt"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -11,7 +12,6 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/omnibus-kafka/omnibus/internal/sim/mysqltest"
 	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
@@ -22,20 +22,20 @@ type orm struct {
 	source string
 	// install returns the command that runs such a program.
 	install func(t *testing.T) []string
-	// The URLs have a format for the port, and those of MySQL also one for the database.
+	// The URLs have formats for the port and the database.
 	postgres, mysql, mariadb string
 }
 
 var orms = []orm{
 	{
 		name: "SQLAlchemy", source: "writers.py", install: installSQLAlchemy,
-		postgres: "postgresql+psycopg://app@127.0.0.1:%s/postgres",
+		postgres: "postgresql+psycopg://app@127.0.0.1:%s/%s",
 		mysql:    "mysql+pymysql://root@127.0.0.1:%s/%s",
 		mariadb:  "mariadb+pymysql://root@127.0.0.1:%s/%s",
 	},
 	{
 		name: "Hibernate", source: "Writers.java", install: installHibernate,
-		postgres: "jdbc:postgresql://127.0.0.1:%s/postgres?user=app",
+		postgres: "jdbc:postgresql://127.0.0.1:%s/%s?user=app",
 		mysql:    "jdbc:mysql://127.0.0.1:%s/%s?user=root",
 		mariadb:  "jdbc:mariadb://127.0.0.1:%s/%s?user=root",
 	},
@@ -63,12 +63,12 @@ func installHibernate(t *testing.T) []string {
 	return []string{"java", "-XX:TieredStopAtLevel=1", "-Dfile.encoding=UTF-8", "-cp", filepath.Join(dir, "*")}
 }
 
-// write starts the writers with the example for a database, and returns the function that stops them.
-func (o orm) write(t *testing.T, command []string, database, url string) (stop func()) {
+// write starts the writers with the manual's example, and returns the function that stops them.
+func (o orm) write(t *testing.T, command []string, address string) (stop func()) {
 	blocks := documentNamed(t, "docs/orms.md").blocks
-	i := slices.IndexFunc(blocks, func(b block) bool { return b.mark == "example: "+o.name+", "+database })
+	i := slices.IndexFunc(blocks, func(b block) bool { return b.mark == "example: "+o.name })
 	if i < 0 {
-		t.Fatalf("the manual has no example of %s for %s", o.name, database)
+		t.Fatalf("the manual has no example of %s", o.name)
 	}
 	template, err := os.ReadFile(filepath.Join("testdata", "orm", o.source))
 	if err != nil {
@@ -79,7 +79,7 @@ func (o orm) write(t *testing.T, command []string, database, url string) (stop f
 		t.Fatal(err)
 	}
 
-	cmd := exec.Command(command[0], slices.Concat(command[1:], []string{source, url, strconv.Itoa(shopWriters), strconv.Itoa(shopOrders)})...)
+	cmd := exec.Command(command[0], slices.Concat(command[1:], []string{source, address, strconv.Itoa(shopWriters), strconv.Itoa(shopOrders)})...)
 	said := new(tailWriter)
 	cmd.Stderr = said
 	input, err := cmd.StdinPipe()
@@ -105,42 +105,37 @@ func TestRelay_KeepsTheOrderOfTheExamplesForORMs(t *testing.T) {
 	for _, o := range orms {
 		t.Run(o.name, func(t *testing.T) {
 			command := o.install(t)
-			run := func(s *shop, database, url string) {
-				stop := o.write(s.T, command, database, url)
+			inEachShop(t, newShop, func(s *shop) {
+				s.init(s.program)
+				if s.mysql == nil {
+					s.grantAsDocumented("docs/outbox.md", "docs/orms.md")
+				}
+
+				stop := o.write(s.T, command, o.address(s))
 				s.awaitCommits(1)
 				s.killRelays()
 				stop()
 				s.wantOrderOfCommits()
-			}
-
-			t.Run("Postgres", func(t *testing.T) {
-				server := startShopServer(t)
-				s := newShop(t, server.Open(), server.URL(), postgresHistory)
-				s.init(s.program)
-				s.grantAsDocumented("docs/outbox.md", "docs/orms.md")
-				run(s, "Postgres", fmt.Sprintf(o.postgres, server.Port()))
 			})
-
-			products, err := mysqltest.Installed()
-			if err != nil {
-				t.Fatal(err)
-			}
-			for _, product := range products { // one after the other, because they share the topic
-				t.Run(product.Name, func(t *testing.T) {
-					server := product.Start(t, "--character-set-server=utf8mb4")
-					name, db := server.NewDatabase(t)
-					s := newShop(t, db, server.URL(name),
-						`create trigger remember after update on orders for each row insert into history (id, state) values (new.id, new.state)`)
-					s.init(s.program)
-					url := o.mysql
-					if product.IsMariaDB() {
-						url = o.mariadb
-					}
-					run(s, "MySQL", fmt.Sprintf(url, server.Port(), name))
-				})
-			}
 		})
 	}
+}
+
+// address returns the ORM's URL for a shop.
+func (o orm) address(s *shop) string {
+	format := o.postgres
+	if s.mysql != nil {
+		format = o.mysql
+	}
+	if s.mysql != nil && s.mysql.IsMariaDB() {
+		format = o.mariadb
+	}
+
+	at, err := url.Parse(s.url)
+	if err != nil {
+		s.Fatal(err)
+	}
+	return fmt.Sprintf(format, at.Port(), strings.TrimPrefix(at.Path, "/"))
 }
 
 func TestRelay_TheManualsGrantRejectsAStringForBytes(t *testing.T) {

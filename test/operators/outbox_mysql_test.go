@@ -32,7 +32,7 @@ func (o inMySQL) url(user string, at *site) string {
 func (o inMySQL) administrator() string { return "root" }
 
 func (o inMySQL) grant(at *site) {
-	for _, ending := range []string{"", "_relay", "_order", "_refused"} {
+	for _, ending := range []string{"", "_relay", "_order", "_refused", "_keys"} {
 		o.exec(`grant select, insert, update, delete on ` + at.name + `.outbox` + ending + ` to {role}@localhost`)
 	}
 	if o.hasView() {
@@ -65,6 +65,9 @@ func (o inMySQL) copyTables(from, to *site, tables []string, withIDs bool) {
 	for _, table := range tables {
 		locks = append(locks, fmt.Sprintf(`%s.%s read, %s.%[2]s write`, from.name, table, to.name))
 	}
+	if withIDs {
+		locks = append(locks, fmt.Sprintf(`%s.outbox_numbers read, %s.outbox_numbers write`, from.name, to.name))
+	}
 	exec(`lock tables ` + strings.Join(locks, ", "))
 	defer exec(`unlock tables`)
 	for _, table := range tables {
@@ -75,13 +78,16 @@ func (o inMySQL) copyTables(from, to *site, tables []string, withIDs bool) {
 		}
 		exec(fmt.Sprintf(`delete from %s.%s; insert into %[1]s.%[2]s %s select %s from %s.%[2]s`, to.name, table, into, columns, from.name))
 	}
-	if withIDs {
+	if !withIDs {
+		return
+	}
+	for _, table := range []string{"outbox", "outbox_numbers"} {
 		definition, next := "", "AUTO_INCREMENT=1"
-		o.must(conn.QueryRowContext(context.Background(), `show create table `+from.name+`.outbox`).Scan(new(string), &definition))
+		o.must(conn.QueryRowContext(context.Background(), `show create table `+from.name+`.`+table).Scan(new(string), &definition))
 		if found := regexp.MustCompile(`AUTO_INCREMENT=\d+`).FindString(definition); found != "" {
 			next = found
 		}
-		exec(`alter table ` + to.name + `.outbox ` + next)
+		exec(`alter table ` + to.name + `.` + table + ` ` + next)
 	}
 }
 

@@ -1,5 +1,6 @@
 import jakarta.json.Json;
 import jakarta.persistence.*;
+import java.nio.charset.StandardCharsets;
 import java.util.concurrent.ThreadLocalRandom;
 
 /** Runs an example of docs/orms.md in threads, until standard input ends. Arguments: the database's URL, threads, orders. */

@@ -33,9 +33,10 @@ func newCmdInit(f *cli.Factory) *cobra.Command {
 		Short: "Create the outbox table and the relay's own tables",
 		Long: `Create the outbox table and the relay's own tables. Existing tables get the columns and triggers that they lack.
 
-In Postgres, events are numbered as their transactions commit, and sent in that order. An existing outbox is converted while
-programs write to it. Upgrade its relays first: older ones may stop working. --order insert is cheaper, but a program must then
-lock or write its row before it inserts the event. MySQL and MariaDB have only that order.
+A trigger keeps the events of a key in the order of their commits. In MySQL and MariaDB it locks the key, so programs that lock
+in different orders can deadlock, and must retry. An existing outbox is converted while programs write to it. Upgrade its relays
+first: older ones may stop working. --order insert is cheaper, but a program must then lock or write its row before it inserts
+the event.
 
 --layout debezium has a view, whose name is the table's with _rows. It makes records of the columns that the flags name,
 as Debezium's event router does. If the view exists, it is kept.
@@ -64,7 +65,7 @@ Exit codes: 0 done, 1 wrong usage, 3 failed.`,
 	flags.SortFlags = false
 	o.addSubcommandFlags(flags)
 	flags.BoolVar(&o.print, "print", false, "print the statements instead of running them")
-	flags.StringVar(&o.order, "order", "", "`order` of events: commit or insert (default as chosen before, or else commit in Postgres)")
+	flags.StringVar(&o.order, "order", "", "`order` of events: commit or insert (default as chosen before, or else commit)")
 	flags.StringVar(&o.layout, "layout", layoutRecord, "`columns` of the outbox: record (topic, key, value, headers), "+
 		"or debezium, as used by Debezium's event router")
 	flags.StringVar(&o.debezium.RouteColumn, "route-column", "", "`column` that completes the topic, Debezium's route.by.field (default aggregatetype)")
@@ -105,14 +106,14 @@ func (o *initOptions) run(ctx context.Context, f *cli.Factory) error {
 	if isMySQL(o.URL) {
 		schemaWith = table.MySQL().SchemaWith
 	}
-	schema, err := schemaWith(options) // this also rejects options that the database does not have
+	schema, err := schemaWith(options)
 	if err != nil {
 		return cli.UsageError(err)
 	}
 
 	debezium := options.Layout == sqloutbox.LayoutDebezium
 	if debezium {
-		fmt.Fprintln(f.IO.Err, "omnibus: if the table gets the column omnibus_id, lastval() and last_insert_id() return that after an "+
+		fmt.Fprintln(f.IO.Err, "omnibus: if the table gets the column omnibus_id, lastval() and last_insert_id() may return that after an "+
 			"insert into it: programs must read their own ids before they insert the event; a transaction that deletes its own event fails "+
 			"(in Quarkus, set remove-after-insert=false)")
 	}

@@ -95,7 +95,7 @@ Exit codes: 0 stopped by Ctrl-C or SIGTERM, 1 wrong usage or configuration, 3 th
 	o.Observe.AddTo(flags)
 	o.Log.AddTo(flags)
 	o.Connect.AddTo(flags)
-	cmd.AddCommand(newCmdInit(f), newCmdStatus(f), newCmdRetry(f))
+	cmd.AddCommand(newCmdInit(f), newCmdStatus(f), newCmdRetry(f), newCmdBackfill(f))
 	return cmd
 }
 

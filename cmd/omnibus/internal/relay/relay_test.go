@@ -71,7 +71,7 @@ func TestInit_PrintsTheStatementsOfItsFlagsOrRejectsThem(t *testing.T) {
 		"":                         "deferrable initially deferred",
 		"--order insert":           "set event_order = 'insert'",
 		"mysql:// --order insert":  "auto_increment",
-		"mysql:// --order commit":  "cannot number events at commit",
+		"mysql:// --order commit":  "before insert on `omnibus_outbox`",
 		"--order id":               "want commit or insert",
 		"--tracing-column context": "need --layout debezium",
 		"--layout debezium --tracing-column context --tombstone-on-empty-payload": "${routedByValue},true,context'",

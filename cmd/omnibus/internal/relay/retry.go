@@ -20,7 +20,8 @@ func newCmdRetry(f *cli.Factory) *cobra.Command {
 		Long: `Move rejected rows back to the outbox, in their order and in one transaction. A relay then sends them, or rejects them again.
 First remove the cause: correct the rows in the table ` + string(sqloutbox.DefaultTable) + `_refused, or change the topic.
 
-The rows of a key stay while the outbox has other rows of that key, which would come first.
+A row stays if a later row of its key has been sent, or while the outbox has rows of that key. It would arrive behind them,
+and its key would end on an outdated event.
 
 ` + databaseHelp + `
 
@@ -40,7 +41,7 @@ Exit codes: 0 all selected rows were moved, 1 wrong usage, 2 some rows stay, 3 f
 	d.addSubcommandFlags(flags)
 	flags.StringVar(&o.Topic, "topic", "", "move only the rows of this `topic`")
 	flags.StringVar(&key, "key", "", "move only the rows with this `key`")
-	flags.BoolVar(&o.Unordered, "unordered", false, "move rows even if the outbox has rows of their key")
+	flags.BoolVar(&o.Unordered, "unordered", false, "move rows even if they arrive behind later rows of their key")
 	flags.BoolVar(&o.KeepTimestamps, "keep-timestamps", false, "keep the rows' created_at, instead of the current time; not in Debezium's layout")
 	return cmd
 }
@@ -58,8 +59,9 @@ func (d *Database) retry(ctx context.Context, f *cli.Factory, o sqloutbox.RetryO
 	}
 	text := fmt.Sprintf("%s: %s moved back", d.Table, pluralize(int64(moved), "row was", "rows were"))
 	if left > 0 {
-		text += fmt.Sprintf("; %s, because the outbox has rows of the same key: repeat this while a relay works, or add --unordered",
-			pluralize(int64(left), "stays", "stay"))
+		text += fmt.Sprintf("; %s, because later rows of the same key are in the outbox or may have been sent: "+
+			"delete outdated rows from %s_refused, and repeat this while a relay works; or add --unordered",
+			pluralize(int64(left), "stays", "stay"), d.Table)
 	}
 	if _, err := fmt.Fprintln(f.IO.Out, text); err != nil {
 		return cli.OutputWriteError(err)

@@ -1,11 +1,7 @@
 package relay
 
 import (
-	"io"
-	"strings"
 	"testing"
-
-	"github.com/spf13/cobra"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/internal/sim/pgtest"
@@ -15,17 +11,7 @@ func TestRetry_MovesTheSelectedRowsOfATableWithOtherNames(t *testing.T) {
 	server := pgtest.Start(t)
 	db := server.Open()
 	defer db.Close()
-	run := func(command func(*cli.Factory) *cobra.Command, args string, code int, want string) {
-		t.Helper()
-		var out strings.Builder
-		cmd := command(&cli.Factory{IO: &cli.IO{Out: &out, Err: io.Discard}})
-		cmd.SetArgs(append(strings.Fields(args), server.URL()))
-		cmd.SetOut(io.Discard)
-		cmd.SetErr(&out)
-		if err := cmd.ExecuteContext(t.Context()); cli.ExitCodeOf(err) != code || !strings.Contains(out.String(), want) {
-			t.Fatalf("%s: got %q (%v), want %q and the code %d", args, &out, err, want, code)
-		}
-	}
+	run := commandRunner(t, server.URL())
 	run(newCmdRetry, "", cli.ExitUsage, "omnibus relay init")
 	run(newCmdInit, "--key-column k", cli.ExitUsage, "need --layout debezium")
 	run(newCmdInit, "--layout debezium --topic-pattern $1", cli.ExitUsage, "the pattern of the topic")
