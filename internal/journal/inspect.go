@@ -81,6 +81,9 @@ func (c *Contents) HasOwnTimestamps() bool {
 // NoteCount returns the number of notes, after Read.
 func (c *Contents) NoteCount() int { return c.notes.table.stats().Count }
 
+// Note returns the value of the latest note with a name, after Read.
+func (c *Contents) Note(name string) (value string, found bool) { return c.notes.table.get(name) }
+
 // Read calls visit for each readable record, in order, and fills Segments and Damage. It may be called once. The record is
 // valid until visit returns. An error of visit ends Read, which returns it.
 func (c *Contents) Read(visit func(position uint64, r *Record) error) error {

@@ -65,20 +65,20 @@ const (
 	obsoleteNoteBytesMin = 16 << 10
 )
 
-// loneNote is a note that the writer appends to the file notes directly.
+// loneNote is some notes that the writer appends to the file notes directly.
 type loneNote struct {
-	note  Note
+	notes []Note
 	saved chan error
 }
 
-// SaveNote stores a note without records, after all groups that were appended so far, and waits until it is on the disk. No group
-// with a note of that name may be appended meanwhile. It takes several syncs, so it is for the rare note that has no record to go with.
-func (l *Log) SaveNote(ctx context.Context, note Note) error {
+// SaveNote stores notes without records, after all groups that were appended so far, and waits until they are on the disk. No group
+// with a note of their names may be appended meanwhile. It takes several syncs, so it is for the rare note that has no record to go with.
+func (l *Log) SaveNote(ctx context.Context, notes ...Note) error {
 	if err := l.WaitWritten(ctx); err != nil {
 		return err
 	}
 
-	lone := loneNote{note: note, saved: make(chan error, 1)}
+	lone := loneNote{notes: notes, saved: make(chan error, 1)}
 	select {
 	case l.loneNotes <- lone:
 		return <-lone.saved

@@ -58,7 +58,9 @@ func (w *writer) awaitRecords() {
 		case <-w.log.wake:
 			return
 		case lone := <-w.log.loneNotes:
-			w.log.notes.put(&lone.note)
+			for i := range lone.notes {
+				w.log.notes.put(&lone.notes[i])
+			}
 			lone.saved <- withDiskErrorHint(w.log.notes.save(w.segment.last))
 		}
 	}

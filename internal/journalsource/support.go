@@ -3,6 +3,7 @@ package journalsource
 import (
 	"context"
 	"errors"
+	"maps"
 
 	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/journal"
@@ -11,10 +12,11 @@ import (
 // Refusal is [forwarder.Forwarder.Refusal]. Like Refusals and CheckSupport, it may be called after Start.
 func (s *Source) Refusal(topic string) error { return s.forwarder.Refusal(topic) }
 
-// Doubt returns why the records of a topic wait for the user's decision, or nil.
-func (s *Source) Doubt(topic string) *checkpoint.InDoubtError {
-	doubt, _ := errors.AsType[*checkpoint.InDoubtError](s.forwarder.TopicErrors()[topic])
-	return doubt
+// Doubts returns the topics whose records wait for the user's decision, each with the reason.
+func (s *Source) Doubts() map[string]error {
+	doubts := s.forwarder.TopicErrors()
+	maps.DeleteFunc(doubts, func(_ string, err error) bool { return !errors.As(err, new(*checkpoint.InDoubtError)) })
+	return doubts
 }
 
 // Refusals is [forwarder.Forwarder.Refusals].

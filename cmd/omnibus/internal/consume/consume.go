@@ -178,7 +178,11 @@ func Run(ctx context.Context, f *cli.Factory, o *Options) (err error) {
 	defer f.ExitAfterInterrupt(ctx, forceExitAfter, func() {})()
 	watched, monitor := watchCluster(ctx, target)
 	defer monitor.stop()
-	reader, err := openReader(watched, target.Config, o, monitor)
+	reader, err := openReader(watched, target.Config, o, monitor, func(text string) {
+		if !o.Quiet {
+			fmt.Fprintln(f.IO.Err, "omnibus:", text)
+		}
+	})
 	if err == nil {
 		reader.decoder = decoder
 		defer reader.close()

@@ -228,12 +228,17 @@ func TestPartitionsThatAreAddedLaterAreReadFromTheirFirstRecord(t *testing.T) {
 	defer cancel()
 	watched, watch := watchCluster(ctx, &connect.Target{})
 	defer watch.stop()
-	reader, err := openReader(watched, omnibus.Config{Brokers: []string{broker.Addr()}}, &Options{Topic: "orders", Max: 2}, watch)
+	reader, err := openReader(watched, omnibus.Config{Brokers: []string{broker.Addr()}}, &Options{Topic: "orders", Max: 2}, watch, func(warning string) { t.Error(warning) })
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer reader.close()
-	if _, err := kadm.NewClient(reader.client).CreatePartitions(ctx, 2, "orders"); err != nil {
+	client, err := kgo.NewClient(kgo.SeedBrokers(broker.Addr()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	if _, err := kadm.NewClient(client).CreatePartitions(ctx, 2, "orders"); err != nil {
 		t.Fatal(err)
 	}
 	write(t, broker, 100, 2, kgo.RecordPartitioner(kgo.BasicConsistentPartitioner(func(string) func(*kgo.Record, int) int {

@@ -21,7 +21,7 @@ const (
 	attachedTimeout = time.Second
 )
 
-// clusterMonitor ends the reading when the cluster is gone. kgo alone would silently retry forever. The monitor is notified of failed
+// clusterMonitor ends the reading when the cluster is gone. Package fetch would retry forever. The monitor is notified of failed
 // connections and of responses. Both are frequent during a reading.
 type clusterMonitor struct {
 	timeout  time.Duration

@@ -7,20 +7,17 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/omnibus-kafka/omnibus"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/admin"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/fetch"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/schema"
-	"github.com/omnibus-kafka/omnibus/internal/broker"
 )
 
 const (
@@ -28,22 +25,16 @@ const (
 	lookupTimeout = 30 * time.Second
 	// stallTimeout is how long --exit-at-end waits for a record that must exist.
 	stallTimeout = 30 * time.Second
-	// partitionPollInterval is how often a reading without an end checks for new partitions. It must be longer than the time for
-	// which kgo caches the response (5 s).
-	partitionPollInterval = 6 * time.Second
-	// outputBytes is the size of the output buffer. It is flushed earlier if no more records are buffered.
+	// outputBytes is the size of the output buffer. It is flushed earlier if no more records are decoded.
 	outputBytes = 256 << 10
 )
 
-// errStalled is the cause when --exit-at-end gives up waiting.
-var errStalled = errors.New("stalled")
-
 // reader reads the partitions of one topic from their start to their end.
 type reader struct {
-	options   *Options
-	client    *kgo.Client
-	monitor   *clusterMonitor
-	principal broker.Principal
+	options *Options
+	cluster *fetch.Cluster
+	pieces  *fetch.Reader
+	monitor *clusterMonitor
 	// pending has the end offsets of the partitions that --exit-at-end has not finished. It is nil without that flag.
 	pending map[int32]int64
 	// decoder decodes keys and values to JSON. Nil means no decoding.
@@ -53,99 +44,70 @@ type reader struct {
 	longCells, reformattedCells int
 }
 
-// openReader requests the topic's partitions and offsets and begins to read.
-func openReader(ctx context.Context, config omnibus.Config, o *Options, monitor *clusterMonitor) (*reader, error) {
-	options, err := connect.ClientOptions(config)
+// openReader requests the topic's partitions and offsets and begins to read. warn prints a line.
+func openReader(ctx context.Context, config omnibus.Config, o *Options, monitor *clusterMonitor, warn func(string)) (*reader, error) {
+	cluster, err := fetch.Open(config, kgo.ClientID("omnibus-consume"), kgo.WithHooks(monitor))
 	if err != nil {
 		return nil, err
 	}
-	open := func() (*kgo.Client, error) {
-		return kgo.NewClient(append(slices.Clip(options), clientOptions(monitor)...)...)
-	}
-	client, err := open()
-	if err != nil {
+
+	r := &reader{options: o, cluster: cluster, monitor: monitor}
+	if err := r.assignPartitions(ctx, warn); err != nil {
+		cluster.Close()
 		return nil, err
-	}
-	r := &reader{options: o, client: client, monitor: monitor, principal: admin.Principal(config)}
-	partitions, err := r.assignPartitions(ctx, open)
-	if err != nil {
-		client.Close()
-		return nil, r.addACLHint(err)
-	}
-	if !o.ExitAtEnd && len(o.Partitions) == 0 {
-		go r.watchNewPartitions(ctx, partitions)
 	}
 	return r, nil
 }
 
-func clientOptions(monitor *clusterMonitor) []kgo.Opt {
-	return []kgo.Opt{
-		kgo.ClientID("omnibus-consume"),
-		kgo.WithHooks(monitor),
-		kgo.FetchIsolationLevel(kgo.ReadCommitted()),
-		// A missing offset is an error. Continuing at another offset would silently leave out records.
-		kgo.ConsumeResetOffset(kgo.NoResetOffset()),
-		// A transaction marker takes an offset but is not a record. Without markers, a partition that ends with one would
-		// never seem to reach its end.
-		kgo.KeepControlRecords(),
-	}
-}
-
-// assignPartitions sets the start of each partition, and with --exit-at-end its end. It returns the number of partitions to read.
-func (r *reader) assignPartitions(ctx context.Context, open func() (*kgo.Client, error)) (partitions int, err error) {
-	late := fmt.Errorf("no response from the cluster for %v", lookupTimeout)
-	looking, cancel := context.WithTimeoutCause(ctx, lookupTimeout, late)
-	defer cancel()
-	spans, err := r.options.offsetRanges(looking, kadm.NewClient(r.client))
+// assignPartitions sets the start of each partition, and with --exit-at-end its end.
+func (r *reader) assignPartitions(ctx context.Context, warn func(string)) error {
+	o := r.options
+	topic, err := r.lookUp(ctx)
 	if err != nil {
-		if errors.Is(err, late) {
-			err = r.monitor.addLastError(err)
-		}
-		return 0, err
+		return err
 	}
-	if start, _ := r.options.startPosition(); start.from == fromEnd && start.number > 0 {
-		if err := startAtLast(ctx, open, r.options.Topic, start.number, spans); err != nil {
-			return 0, err
-		}
+	starts, err := topic.chooseStarts(ctx, o)
+	if err != nil {
+		return err
 	}
-	if r.options.ExitAtEnd {
+
+	if o.ExitAtEnd {
 		r.pending = make(map[int32]int64)
 	}
-	from := make(map[int32]kgo.Offset)
-	for partition, span := range spans {
-		if r.options.ExitAtEnd {
-			if span.start >= span.last {
-				continue
-			}
-			r.pending[partition] = span.last
+	spans := make([]fetch.Span, topic.meta.Partitions())
+	for partition, start := range starts {
+		end := topic.ends[partition]
+		if !o.ExitAtEnd {
+			end = fetch.NoEnd
+		} else if start < end {
+			r.pending[partition] = end
 		}
-		from[partition] = kgo.NewOffset().At(span.start)
+		spans[partition] = fetch.Between(start, end)
 	}
-	r.client.AddConsumePartitions(map[string]map[int32]kgo.Offset{r.options.Topic: from})
-	return len(from), nil
+
+	r.pieces = r.cluster.NewReader(fetch.FullSpeed)
+	r.pieces.Add(topic.meta, fetch.ReadOptions{
+		Spans: spans, Follow: !o.ExitAtEnd && len(o.Partitions) == 0,
+		OnOpenTransaction: func(partition int32, offset int64) {
+			warn(fmt.Sprintf("partition %d: waiting for the end of the transaction that began at offset %d", partition, offset))
+		},
+	})
+	return nil
 }
 
-// watchNewPartitions also reads partitions that are added to the topic later. They were empty when the reading began, so it starts at
-// their first record. Partition numbers have no gaps, and their number never decreases.
-func (r *reader) watchNewPartitions(ctx context.Context, partitions int) {
-	admin, ticker := kadm.NewClient(r.client), time.NewTicker(partitionPollInterval)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-		}
-		topics, err := admin.ListTopics(ctx, r.options.Topic)
-		if err != nil {
-			continue // watch ends the reading if the errors last
-		}
-		added := make(map[int32]kgo.Offset)
-		for ; partitions < len(topics[r.options.Topic].Partitions); partitions++ {
-			added[int32(partitions)] = kgo.NewOffset().AtStart()
-		}
-		r.client.AddConsumePartitions(map[string]map[int32]kgo.Offset{r.options.Topic: added})
+func (r *reader) lookUp(ctx context.Context) (*topicOffsets, error) {
+	late := fmt.Errorf("no response from the cluster for %v", lookupTimeout)
+	ctx, cancel := context.WithTimeoutCause(ctx, lookupTimeout, late)
+	defer cancel()
+
+	topic, err := lookUpOffsets(ctx, r.cluster, r.options)
+	switch {
+	case errors.Is(err, late):
+		return nil, r.monitor.addLastError(err)
+	case errors.Is(err, fetch.ErrMissing):
+		return nil, errors.New("the topic does not exist")
 	}
+	return topic, err
 }
 
 // copyTo prints records until the end. A closed standard output is a normal end too.
@@ -160,89 +122,77 @@ func (r *reader) copyTo(ctx context.Context, out io.Writer) error {
 }
 
 func (r *reader) print(ctx context.Context, out *bufio.Writer) error {
-	printer, printed := newPrinter(r.options, out), int64(0)
+	printer := newPrinter(r.options, out)
 	defer func() { r.longCells, r.reformattedCells = printer.rows.LongCells, printer.rows.ReformattedCells }()
-	for r.pending == nil || len(r.pending) > 0 {
-		fetches, err := r.poll(ctx)
+
+	printed := int64(0)
+	for {
+		pieces, err := r.nextPieces(ctx)
 		if err != nil {
 			return err
 		}
-		for records := fetches.RecordIter(); !records.Done(); {
-			record := records.Next()
-			if !r.acceptRecord(record) {
-				continue
-			}
-			decoded, err := r.decoder.Decode(ctx, record)
-			if err != nil {
+
+		for i := range pieces {
+			piece := &pieces[i]
+			if isAtEnd, err := r.track(piece); isAtEnd || err != nil {
 				return err
 			}
-			if err := printer.print(record, decoded); err != nil {
-				return err
-			}
-			if printed++; printed == r.options.Max {
-				return nil
+
+			for _, record := range piece.Records {
+				decoded, err := r.decoder.Decode(ctx, record)
+				if err != nil {
+					return err
+				}
+				if err := printer.print(record, decoded); err != nil {
+					return err
+				}
+				if printed++; printed == r.options.Max {
+					return nil
+				}
 			}
 		}
+
 		if err := out.Flush(); err != nil {
 			return err
 		}
 	}
-	return nil
 }
 
-// poll waits for more records. With --exit-at-end it waits at most stallTimeout.
-func (r *reader) poll(ctx context.Context) (kgo.Fetches, error) {
-	if r.pending != nil {
-		bounded, cancel := context.WithTimeoutCause(ctx, stallTimeout, errStalled)
-		defer cancel()
-		ctx = bounded
+// nextPieces waits for more records. With --exit-at-end it waits at most stallTimeout.
+func (r *reader) nextPieces(ctx context.Context) ([]fetch.Piece, error) {
+	for began := time.Now(); r.pending == nil || time.Since(began) < stallTimeout; {
+		if pieces, err := r.pieces.Next(ctx); len(pieces) > 0 || err != nil {
+			return pieces, err
+		}
 	}
-	fetches := r.client.PollFetches(ctx)
-	if ctx.Err() != nil {
-		return nil, r.errorForStopCause(context.Cause(ctx))
-	}
-	err := fetches.Err()
-	if errors.Is(err, kerr.UnknownTopicID) || errors.Is(err, kerr.UnknownTopicOrPartition) {
-		err = errors.New("the topic was deleted; if it was recreated, start again to read the new one")
-	}
-	return fetches, r.addACLHint(err)
-}
 
-// addACLHint adds the missing permission to an error of authorization.
-func (r *reader) addACLHint(err error) error {
-	if errors.Is(err, kerr.TopicAuthorizationFailed) {
-		return admin.TopicError(r.principal, broker.TopicPermission(broker.OperationRead, r.options.Topic), err, "")
-	}
-	return err
-}
-
-// errorForStopCause returns the error for a reading that ended with this cause. For errStalled it lists the unfinished partitions.
-func (r *reader) errorForStopCause(cause error) error {
-	if cause != errStalled {
-		return cause
-	}
 	var missing []string
-	for partition, end := range r.pending {
-		missing = append(missing, fmt.Sprintf("partition %d up to offset %d", partition, end))
+	for _, partition := range slices.Sorted(maps.Keys(r.pending)) {
+		missing = append(missing, fmt.Sprintf("partition %d up to offset %d", partition, r.pending[partition]))
 	}
-	slices.Sort(missing)
-	return r.monitor.addLastError(fmt.Errorf("no record arrived for %v, and these were not read to the end: %s; if an open transaction blocks them, "+
+	return nil, r.monitor.addLastError(fmt.Errorf("no record arrived for %v, and these were not read to the end: %s; if an open transaction blocks them, "+
 		"`omnibus transactions list --open` shows its owner", stallTimeout, strings.Join(missing, ", ")))
 }
 
-// acceptRecord reports whether to print the record. It also removes partitions from pending when they reach their end.
-func (r *reader) acceptRecord(record *kgo.Record) bool {
-	if r.pending != nil {
-		end, ok := r.pending[record.Partition]
-		if record.Offset >= end-1 {
-			delete(r.pending, record.Partition)
-		}
-		if !ok || record.Offset >= end {
-			return false
-		}
+// track removes a partition from pending when a piece reaches its end. It reports whether all are at their ends.
+func (r *reader) track(piece *fetch.Piece) (isAtEnd bool, err error) {
+	switch err := piece.Failure(); {
+	case err == io.EOF: // a connection's own EOF is wrapped
+		return true, nil
+	case errors.Is(err, fetch.ErrDeleted), errors.Is(err, fetch.ErrReplaced):
+		return false, errors.New("the topic was deleted; if it was recreated, start again to read the new one")
+	case err != nil:
+		return false, err
 	}
-	return !record.Attrs.IsControl()
+
+	if piece.Next.Offset >= r.pending[piece.Partition] {
+		delete(r.pending, piece.Partition)
+	}
+	return false, nil
 }
 
 // close ends the reading.
-func (r *reader) close() { r.client.Close() }
+func (r *reader) close() {
+	r.pieces.Close()
+	r.cluster.Close()
+}

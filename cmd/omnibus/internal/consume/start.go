@@ -2,16 +2,12 @@ package consume
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/fetch"
 )
 
 // startPosition is the position at which to begin in each partition.
@@ -67,97 +63,95 @@ func parseStart(text string) (startPosition, error) {
 	return startPosition{from: fromOffset, number: n}, nil
 }
 
-// offsetRange has the offsets of a partition and the start in it.
-type offsetRange struct {
-	first int64 // the first available offset
-	start int64 // the first offset to read
-	end   int64 // end of the committed records
-	last  int64 // end of all records, including open transactions and the records after them
+// topicOffsets has the offsets of each partition.
+type topicOffsets struct {
+	cluster *fetch.Cluster
+	meta    fetch.Metadata
+
+	firsts     []int64
+	stableEnds []int64 // of the committed records
+	ends       []int64 // of all records, including open transactions and the records after them
+	atTime     []int64 // only for fromTime
 }
 
-// offsetRanges requests the partitions' offsets.
-func (o *Options) offsetRanges(ctx context.Context, admin *kadm.Client) (map[int32]offsetRange, error) {
-	begins, err := listOffsets(ctx, admin.ListStartOffsets, o.Topic)
-	if err != nil {
+// lookUpOffsets requests the partitions' offsets.
+func lookUpOffsets(ctx context.Context, cluster *fetch.Cluster, o *Options) (_ *topicOffsets, err error) {
+	t := &topicOffsets{cluster: cluster}
+	topic := cluster.Topic(o.Topic)
+	if t.meta, err = topic.Describe(ctx); err != nil {
 		return nil, err
 	}
-	ends, err := listOffsets(ctx, admin.ListCommittedOffsets, o.Topic)
-	if err != nil {
+
+	n := t.meta.Partitions()
+	if t.firsts, err = topic.Starts(ctx, n); err != nil {
 		return nil, err
 	}
-	lasts, err := listOffsets(ctx, admin.ListEndOffsets, o.Topic)
-	if err != nil {
+	if t.stableEnds, err = topic.StableEnds(ctx, n); err != nil {
 		return nil, err
 	}
+	if t.ends, err = topic.Ends(ctx, n); err != nil {
+		return nil, err
+	}
+
+	start, err := o.startPosition()
+	if start.from == fromTime {
+		t.atTime, err = topic.OffsetsAt(ctx, n, time.UnixMilli(start.number))
+	}
+	return t, err
+}
+
+// chooseStarts returns the first offset to read in each partition that is to be read.
+func (t *topicOffsets) chooseStarts(ctx context.Context, o *Options) (map[int32]int64, error) {
 	start, err := o.startPosition()
 	if err != nil {
 		return nil, err
 	}
-	var times map[int32]int64
-	if start.from == fromTime {
-		after := func(ctx context.Context, topics ...string) (kadm.ListedOffsets, error) {
-			return admin.ListOffsetsAfterMilli(ctx, start.number, topics...)
-		}
-		if times, err = listOffsets(ctx, after, o.Topic); err != nil {
+	partitions, err := o.selectPartitions(t.meta.Partitions())
+	if err != nil {
+		return nil, err
+	}
+
+	starts := make(map[int32]int64)
+	for _, partition := range partitions {
+		if starts[partition], err = t.startIn(ctx, partition, start); err != nil {
 			return nil, err
 		}
 	}
-	wanted, err := o.selectPartitions(ends)
-	if err != nil {
-		return nil, err
-	}
-	spans := make(map[int32]offsetRange)
-	for _, partition := range wanted {
-		s := offsetRange{first: begins[partition], start: begins[partition], end: ends[partition], last: lasts[partition]}
-		switch start.from {
-		case fromEnd:
-			s.start = max(s.start, s.end-start.number)
-		case fromTime:
-			s.start = min(times[partition], s.end)
-		case fromOffset:
-			if start.number < s.start || start.number > s.end {
-				return nil, fmt.Errorf("--offset is %d, but partition %d has offsets from %d up to but not including %d: choose one of them, "+
-					"or another partition with --partition",
-					start.number, partition, s.start, s.end)
-			}
-			s.start = start.number
-		}
-		spans[partition] = s
-	}
-	return spans, nil
+	return starts, nil
 }
 
-// selectPartitions returns the partitions to read.
-func (o *Options) selectPartitions(all map[int32]int64) ([]int32, error) {
-	if len(o.Partitions) == 0 {
-		return slices.Sorted(maps.Keys(all)), nil
+func (t *topicOffsets) startIn(ctx context.Context, partition int32, start startPosition) (int64, error) {
+	first, end := t.firsts[partition], t.stableEnds[partition]
+	switch start.from {
+	case fromBeginning:
+		return first, nil
+	case fromTime:
+		return min(t.atTime[partition], end), nil
+	case fromOffset:
+		if start.number < first || start.number > end {
+			return 0, fmt.Errorf("--offset is %d, but partition %d has offsets from %d up to but not including %d: choose one of them, "+
+				"or another partition with --partition", start.number, partition, first, end)
+		}
+		return start.number, nil
 	}
+
+	offset, _, err := t.cluster.OffsetOfLast(ctx, t.meta, partition, fetch.Between(first, end), start.number)
+	return offset, err
+}
+
+// selectPartitions returns the partitions to read, of a topic that has some number.
+func (o *Options) selectPartitions(count int) (partitions []int32, _ error) {
 	for _, partition := range o.Partitions {
-		if _, ok := all[partition]; !ok {
-			return nil, fmt.Errorf("there is no partition %d: the topic has %d, from 0 to %d", partition, len(all), len(all)-1)
+		if partition < 0 || int(partition) >= count {
+			return nil, fmt.Errorf("there is no partition %d: the topic has %d, from 0 to %d", partition, count, count-1)
 		}
 	}
-	return o.Partitions, nil
-}
+	if len(o.Partitions) > 0 {
+		return o.Partitions, nil
+	}
 
-// listOffsets requests one offset for each partition. It returns the first error of any partition.
-func listOffsets(
-	ctx context.Context, list func(context.Context, ...string) (kadm.ListedOffsets, error), topic string,
-) (map[int32]int64, error) {
-	listed, err := list(ctx, topic)
-	if err == nil {
-		err = listed.Error()
+	for partition := range int32(count) {
+		partitions = append(partitions, partition)
 	}
-	if err != nil {
-		if cause := context.Cause(ctx); cause != nil {
-			return nil, cause
-		}
-		if errors.Is(err, kerr.UnknownTopicOrPartition) {
-			err = errors.New("the topic does not exist")
-		}
-		return nil, err
-	}
-	offsets := make(map[int32]int64)
-	listed.Each(func(o kadm.ListedOffset) { offsets[o.Partition] = o.Offset })
-	return offsets, nil
+	return partitions, nil
 }

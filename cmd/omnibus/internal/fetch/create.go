@@ -24,7 +24,7 @@ type Spec struct {
 // Create creates the topic, and waits until it can take records. It also succeeds if the topic was created meanwhile, perhaps by an
 // attempt whose response was lost.
 func (t *Topic) Create(ctx context.Context, spec Spec) (m Metadata, err error) {
-	_, err = t.requestCreation(ctx, t.admin.CreateTopics, spec)
+	_, err = t.requestCreation(ctx, t.cluster.admin.CreateTopics, spec)
 	if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
 		return Metadata{}, err
 	}
@@ -45,7 +45,7 @@ func (t *Topic) Create(ctx context.Context, spec Spec) (m Metadata, err error) {
 
 // Preview returns the topic as Create would make it, with the defaults that the brokers tell in advance. It creates nothing.
 func (t *Topic) Preview(ctx context.Context, spec Spec) (Spec, error) {
-	response, err := t.requestCreation(ctx, t.admin.ValidateCreateTopics, spec)
+	response, err := t.requestCreation(ctx, t.cluster.admin.ValidateCreateTopics, spec)
 	if err != nil {
 		return Spec{}, err
 	}
@@ -76,7 +76,7 @@ func (t *Topic) requestCreation(ctx context.Context, create createFunc, spec Spe
 			return err
 		}
 		if response = responses[t.name]; response.Err != nil {
-			return admin.TopicError(t.principal, broker.TopicPermission(broker.OperationCreate, t.name), response.Err, response.ErrMessage)
+			return admin.TopicError(t.cluster.principal, broker.TopicPermission(broker.OperationCreate, t.name), response.Err, response.ErrMessage)
 		}
 		return nil
 	})

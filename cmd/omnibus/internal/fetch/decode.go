@@ -17,8 +17,12 @@ const (
 	decodedRecordsMax = 4096
 )
 
-// undecoded is a partition's part of a response.
+// undecoded is a partition's part of a response, a jump of its position, or the end of a stream.
 type undecoded struct {
+	stream *Stream
+	err    error     // with which the stream ends
+	jumpTo *Position // nil unless it is a jump
+
 	partition int32
 	from      Position
 	end       int64
@@ -44,7 +48,7 @@ func (d *decoder) add(part undecoded) { d.queue = append(d.queue, part) }
 func (d *decoder) isEmpty() bool { return len(d.queue) == 0 }
 
 // decodeSome returns the next pieces. It reuses the memory of the last ones.
-func (d *decoder) decodeSome() ([]Piece, error) {
+func (d *decoder) decodeSome() []Piece {
 	d.memory.reset()
 	clear(d.pieces)
 	d.pieces = d.pieces[:0]
@@ -53,24 +57,36 @@ func (d *decoder) decodeSome() ([]Piece, error) {
 	records := 0
 	for !d.isEmpty() && d.size < decodedBytesMax && records < decodedRecordsMax {
 		part := &d.queue[0]
-		piece := Piece{Partition: part.partition, From: part.from.Offset}
-		if err := d.decodePiece(part, &piece); err != nil {
-			return nil, fmt.Errorf("partition %d: %w", part.partition, err)
+		if !part.stream.isDropped {
+			piece := d.nextPiece(part)
+			d.pieces = append(d.pieces, piece)
+			records += len(piece.Records)
 		}
-		piece.Next = part.from
-		d.pieces = append(d.pieces, piece)
-		records += len(piece.Records)
 
-		if part.isDone() {
+		if part.isDone() || part.stream.isDropped {
 			*part = undecoded{} // frees the response
 			d.queue = d.queue[1:]
 		}
 	}
-	return d.pieces, nil
+	return d.pieces
+}
+
+func (d *decoder) nextPiece(part *undecoded) Piece {
+	piece := Piece{Stream: part.stream, Err: part.err, Partition: part.partition, From: part.from.Offset}
+	if err := d.decodePiece(part, &piece); err != nil {
+		part.stream.Drop()
+		return Piece{Stream: part.stream, Err: fmt.Errorf("partition %d: %w", part.partition, err)}
+	}
+	piece.Next = part.from
+	return piece
 }
 
 // decodePiece fills a piece with the next records of part.
 func (d *decoder) decodePiece(part *undecoded, piece *Piece) error {
+	if part.jumpTo != nil {
+		part.from = *part.jumpTo
+		return nil
+	}
 	if part.large != nil {
 		return d.decodeLarge(part, piece)
 	}
@@ -120,7 +136,7 @@ func (u *undecoded) takeBatches(piece *Piece) (batches []byte, last batchHeader)
 // beginLarge makes the following pieces come from one batch.
 func (u *undecoded) beginLarge(piece *Piece, batch []byte, next Position) (err error) {
 	u.large, err = openLargeBatch(batch, next)
-	if errors.Is(err, errTooLarge) {
+	if errors.Is(err, ErrTooLarge) {
 		u.leaveOut(piece, next)
 		return nil
 	}
@@ -128,11 +144,11 @@ func (u *undecoded) beginLarge(piece *Piece, batch []byte, next Position) (err e
 }
 
 func (d *decoder) decodeLarge(part *undecoded, piece *Piece) error {
-	batch, next, err := part.large.cut(d.memory.buffers.take(decodedBytesMax))
-	d.memory.buffers.keep(batch)
+	batch, next, err := part.large.cut(d.memory.cluster.buffers.take(decodedBytesMax))
+	d.memory.keep(batch)
 
 	switch {
-	case errors.Is(err, errTooLarge):
+	case errors.Is(err, ErrTooLarge):
 		part.leaveOut(piece, next)
 		err = nil
 	case err == nil && next.Offset > part.from.Offset:
@@ -158,11 +174,11 @@ func (u *undecoded) leaveOut(piece *Piece, next Position) {
 // decodeBatches gives a piece the committed records of some batches. next is the position after them.
 func (d *decoder) decodeBatches(part *undecoded, piece *Piece, batches []byte, next Position) error {
 	options := kgo.ProcessFetchPartitionOpts{
-		Offset: part.from.Offset, Partition: part.partition, IsolationLevel: kgo.ReadCommitted(), KeepControlRecords: true,
-		Pools: []kgo.Pool{&d.memory.records}, DisableCRCValidation: part.large != nil,
+		Offset: part.from.Offset, Topic: part.stream.meta.Name, Partition: part.partition, IsolationLevel: kgo.ReadCommitted(), KeepControlRecords: true,
+		Pools: []kgo.Pool{d.memory.records}, DisableCRCValidation: part.large != nil,
 	}
 	data := &kmsg.FetchResponseTopicPartition{Partition: part.partition, RecordBatches: batches, AbortedTransactions: part.abortedBefore(next.Offset)}
-	decoded, _ := kgo.ProcessFetchPartition(options, data, &d.memory.buffers, func(m kgo.FetchBatchMetrics) { d.size += m.UncompressedBytes })
+	decoded, _ := kgo.ProcessFetchPartition(options, data, d.memory, func(m kgo.FetchBatchMetrics) { d.size += m.UncompressedBytes })
 	if decoded.Err != nil {
 		return decoded.Err
 	}

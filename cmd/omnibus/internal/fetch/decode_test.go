@@ -32,14 +32,14 @@ func batchOf(first, last int64, codec kgo.CompressionCodec, value []byte, offset
 	return b.AppendTo(nil)
 }
 
-// newDecoder returns a decoder with the limits of a topic. Nothing connects.
+// newDecoder returns a decoder with the limits of a cluster. Nothing connects.
 func newDecoder(t *testing.T) *decoder {
-	topic, err := Open(omnibus.Config{Brokers: []string{"127.0.0.1:1"}}, "t")
+	cluster, err := Open(omnibus.Config{Brokers: []string{"127.0.0.1:1"}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(topic.Close)
-	return &decoder{memory: topic.memory}
+	t.Cleanup(cluster.Close)
+	return &decoder{memory: newReusedMemory(cluster)}
 }
 
 func TestDecoder_PassesGapsAndKeepsToItsSpan(t *testing.T) {
@@ -56,10 +56,10 @@ func TestDecoder_PassesGapsAndKeepsToItsSpan(t *testing.T) {
 		{from: 8, end: NoEnd, next: 30},
 	} {
 		d := newDecoder(t)
-		d.add(undecoded{from: Position{Offset: test.from}, end: test.end, batches: batches})
-		pieces, err := d.decodeSome()
-		if err != nil || len(pieces) != 1 || !d.isEmpty() {
-			t.Fatalf("%+v: %v, %v", test, pieces, err)
+		d.add(undecoded{stream: new(Stream), from: Position{Offset: test.from}, end: test.end, batches: batches})
+		pieces := d.decodeSome()
+		if len(pieces) != 1 || !d.isEmpty() {
+			t.Fatalf("%+v: %v", test, pieces)
 		}
 
 		var got []int64
@@ -74,7 +74,7 @@ func TestDecoder_PassesGapsAndKeepsToItsSpan(t *testing.T) {
 
 func TestDecoder_DecompressesLittleAtATime(t *testing.T) {
 	const batchBytes, count = 100_000, 200
-	var part undecoded
+	part := undecoded{stream: new(Stream)}
 	for offset := range int64(count) {
 		part.batches = append(part.batches, batchOf(offset, offset, kgo.ZstdCompression(), make([]byte, batchBytes), offset)...)
 	}
@@ -83,10 +83,7 @@ func TestDecoder_DecompressesLittleAtATime(t *testing.T) {
 	d := newDecoder(t)
 	total := 0
 	for d.add(part); !d.isEmpty(); {
-		pieces, err := d.decodeSome()
-		if err != nil {
-			t.Fatal(err)
-		}
+		pieces := d.decodeSome()
 		records := 0
 		for _, piece := range pieces {
 			records += len(piece.Records)
@@ -105,8 +102,8 @@ func TestDecoder_RejectsADamagedBatch(t *testing.T) {
 	batch[len(batch)-2]++
 
 	d := newDecoder(t)
-	d.add(undecoded{partition: 4, end: 1, batches: batch})
-	if _, err := d.decodeSome(); err == nil || !strings.Contains(err.Error(), "partition 4") {
+	d.add(undecoded{stream: new(Stream), partition: 4, end: 1, batches: batch})
+	if err := d.decodeSome()[0].Err; err == nil || !strings.Contains(err.Error(), "partition 4") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -33,9 +33,6 @@ const (
 	recordStartMax = 1 + binary.MaxVarintLen64 + binary.MaxVarintLen32
 )
 
-// errTooLarge means that some offsets cannot be decoded within RecordBytesMax.
-var errTooLarge = errors.New("too large")
-
 // largeBatch cuts a batch into small ones without compression. It decompresses only as far as it has cut.
 type largeBatch struct {
 	header  []byte
@@ -44,10 +41,10 @@ type largeBatch struct {
 	left    int // records that were not read yet
 }
 
-// openLargeBatch returns errTooLarge if the batch cannot be cut.
+// openLargeBatch returns ErrTooLarge if the batch cannot be cut.
 func openLargeBatch(batch []byte, next Position) (*largeBatch, error) {
 	if batch[magicAt] != batchMagic || len(batch) < recordsAt {
-		return nil, errTooLarge
+		return nil, ErrTooLarge
 	}
 	if crc32.Checksum(batch[checkedFrom:], crc32.MakeTable(crc32.Castagnoli)) != binary.BigEndian.Uint32(batch[checksumAt:]) {
 		return nil, errors.New("a batch does not match its checksum")
@@ -79,14 +76,14 @@ func newDecompressingReader(codec recordbatch.Codec, data []byte) (io.Reader, er
 
 func explainDecompression(err error) error {
 	if errors.Is(err, recordbatch.ErrTooLarge) || errors.Is(err, zstd.ErrWindowSizeExceeded) || errors.Is(err, zstd.ErrDecoderSizeExceeded) {
-		return errTooLarge
+		return ErrTooLarge
 	}
 	return fmt.Errorf("decompress a batch: %v", err) // io.EOF must not look like the end of the topic
 }
 
 func (b *largeBatch) isDone() bool { return b.left == 0 }
 
-// cut appends a batch of the next records to an empty buffer. It has no checksum. next is the position after it. With errTooLarge,
+// cut appends a batch of the next records to an empty buffer. It has no checksum. next is the position after it. With ErrTooLarge,
 // there is no batch, and next is the position after what was left out.
 func (b *largeBatch) cut(buffer []byte) (batch []byte, next Position, err error) {
 	batch = append(buffer, b.header...)
@@ -158,12 +155,12 @@ func (b *largeBatch) appendRecord(batch []byte, size int) ([]byte, error) {
 	return batch, err
 }
 
-// discardRecord returns errTooLarge, unless the batch is damaged.
+// discardRecord returns ErrTooLarge, unless the batch is damaged.
 func (b *largeBatch) discardRecord(size int) error {
 	b.left--
 
 	if _, err := b.records.Discard(size); err != nil {
 		return explainDecompression(err)
 	}
-	return errTooLarge
+	return ErrTooLarge
 }

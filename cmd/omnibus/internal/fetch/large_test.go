@@ -20,12 +20,11 @@ func offsetsUpTo(end int64) (offsets []int64) {
 func decodeAll(t *testing.T, batches []byte, from int64, each func(Piece)) {
 	t.Helper()
 	d := newDecoder(t)
-	for d.add(undecoded{from: Position{Offset: from}, end: NoEnd, batches: batches}); !d.isEmpty(); {
-		pieces, err := d.decodeSome()
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, piece := range pieces {
+	for d.add(undecoded{stream: new(Stream), from: Position{Offset: from}, end: NoEnd, batches: batches}); !d.isEmpty(); {
+		for _, piece := range d.decodeSome() {
+			if piece.Err != nil {
+				t.Fatal(piece.Err)
+			}
 			each(piece)
 		}
 	}
@@ -131,7 +130,7 @@ func TestPartition_HasCaughtUpOnlyWithAnEndThatItHasReached(t *testing.T) {
 	} {
 		p.next.Offset = step.next
 		p.trackEnd(step.end, time.Unix(int64(second), 0))
-		if got := p.caughtUpAt.Unix(); got != step.caughtUpAt {
+		if got := p.reachedAt.Unix(); got != step.caughtUpAt {
 			t.Errorf("at %d s: caught up at %d, want %d", second, got, step.caughtUpAt)
 		}
 	}

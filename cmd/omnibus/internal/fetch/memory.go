@@ -2,20 +2,51 @@ package fetch
 
 import (
 	"slices"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// reusedMemory is what franz-go decodes into. Without it, records would be most of the command's garbage.
+// recordSlabs has the slabs of closed readers. A comparison opens two readers for each partition.
+var recordSlabs = sync.Pool{New: func() any { return new(recordSlab) }}
+
+// reusedMemory is what franz-go decodes into for one reader. Without it, records would be most of the command's garbage.
+// It implements kgo.Decompressor.
 type reusedMemory struct {
-	records recordSlab
-	buffers bufferList
+	cluster *Cluster
+	records *recordSlab
+	buffers [][]byte // in use
 }
+
+func newReusedMemory(c *Cluster) *reusedMemory {
+	return &reusedMemory{cluster: c, records: recordSlabs.Get().(*recordSlab)}
+}
+
+// Decompress decompresses a batch into a free buffer, which may have to grow. Beyond wholeBytesMax the error is kgo.ErrMaxDecompress.
+func (m *reusedMemory) Decompress(compressed []byte, codec kgo.CompressionCodecType) ([]byte, error) {
+	buffer, err := m.cluster.decompressor.Decompress(compressed, codec)
+	if err == nil {
+		m.keep(buffer)
+	}
+	return buffer, err
+}
+
+// keep makes a buffer free again at the next reset.
+func (m *reusedMemory) keep(buffer []byte) { m.buffers = append(m.buffers, buffer) }
 
 // reset makes all of the memory available again.
 func (m *reusedMemory) reset() {
 	m.records.reset()
-	m.buffers.reset()
+	m.cluster.buffers.put(m.buffers)
+	clear(m.buffers)
+	m.buffers = m.buffers[:0]
+}
+
+// release gives the memory to other readers.
+func (m *reusedMemory) release() {
+	m.reset()
+	recordSlabs.Put(m.records)
+	m.records = nil
 }
 
 // recordSlab implements kgo.PoolRecords.
@@ -39,57 +70,53 @@ func (s *recordSlab) reset() {
 	s.used = s.used[:0]
 }
 
-// keptBufferBytesMax limits the buffers that are kept from one call of Next to the next.
-const keptBufferBytesMax = 8 << 20
+// freeBufferBytesMax limits the buffers that wait for their next use.
+const freeBufferBytesMax = 8 << 20
 
-// bufferList implements kgo.Decompressor and kgo.PoolDecompressBytes.
-type bufferList struct {
-	decompressor kgo.Decompressor // it takes its buffers from this list
-	free, used   [][]byte
-}
-
-// Decompress decompresses a batch into a free buffer, which may have to grow. Beyond wholeBytesMax the error is kgo.ErrMaxDecompress.
-func (b *bufferList) Decompress(compressed []byte, codec kgo.CompressionCodecType) ([]byte, error) {
-	buffer, err := b.decompressor.Decompress(compressed, codec)
-	if err == nil {
-		b.keep(buffer)
-	}
-	return buffer, err
+// bufferPool has the buffers for decompressed batches. It implements kgo.PoolDecompressBytes.
+type bufferPool struct {
+	mu    sync.Mutex
+	free  [][]byte // the last used ones last
+	bytes int
 }
 
 // GetDecompressBytes returns a free buffer, or a new one.
-func (b *bufferList) GetDecompressBytes(compressed []byte, _ kgo.CompressionCodecType) []byte {
+func (p *bufferPool) GetDecompressBytes(compressed []byte, _ kgo.CompressionCodecType) []byte {
 	const usualRatio = 4
-	return b.take(min(usualRatio*len(compressed), wholeBytesMax))
+	return p.take(min(usualRatio*len(compressed), wholeBytesMax))
 }
 
+// PutDecompressBytes does nothing: reusedMemory returns the buffers.
+func (*bufferPool) PutDecompressBytes([]byte) {}
+
 // take returns an empty buffer. If none is free, the new one has room for size bytes.
-func (b *bufferList) take(size int) []byte {
-	if len(b.free) == 0 {
+func (p *bufferPool) take(size int) []byte {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if len(p.free) == 0 {
 		return make([]byte, 0, size)
 	}
-	last := len(b.free) - 1
-	buffer := b.free[last]
-	b.free = slices.Delete(b.free, last, last+1)
+
+	last := len(p.free) - 1
+	buffer := p.free[last]
+	p.free = slices.Delete(p.free, last, last+1)
+	p.bytes -= cap(buffer)
 	return buffer[:0]
 }
 
-// keep makes a buffer free again at the next reset.
-func (b *bufferList) keep(buffer []byte) { b.used = append(b.used, buffer) }
-
-// PutDecompressBytes does nothing: reset takes all buffers back.
-func (*bufferList) PutDecompressBytes([]byte) {}
-
-// reset keeps only the buffers that were just used, so that the list follows the size of the batches.
-func (b *bufferList) reset() {
-	clear(b.free)
-	b.free = b.free[:0]
-	kept := 0
-	for _, buffer := range b.used {
-		if kept += cap(buffer); kept <= keptBufferBytesMax {
-			b.free = append(b.free, buffer)
-		}
+// put drops the buffers that have waited longest, so that the pool follows the size of the batches.
+func (p *bufferPool) put(buffers [][]byte) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, buffer := range buffers {
+		p.free = append(p.free, buffer)
+		p.bytes += cap(buffer)
 	}
-	clear(b.used)
-	b.used = b.used[:0]
+
+	dropped := 0
+	for p.bytes > freeBufferBytesMax {
+		p.bytes -= cap(p.free[dropped])
+		dropped++
+	}
+	p.free = slices.Delete(p.free, 0, dropped)
 }

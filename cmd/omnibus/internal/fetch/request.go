@@ -1,17 +1,21 @@
 package fetch
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
+// FullSpeed is the limit of a response for a reader that is to read as fast as it can.
+const FullSpeed = 4 << 20
+
 const (
-	// responsesBytesMax is what the responses of all brokers may take together. One has at most responseBytesMax. It is halved after
+	// responsesBytesMax is what the responses of all brokers may take together. The limit of one is halved after
 	// a failure, down to responseBytesMin, so that it gets through a slow link in time.
 	responsesBytesMax = 12 << 20
-	responseBytesMax  = 4 << 20
 	responseBytesMin  = 64 << 10
 	// partitionBytesMin keeps the share of each of many partitions large enough for full batches on the other side.
 	partitionBytesMin = 512 << 10
@@ -20,6 +24,8 @@ const (
 	fetchWaitMax = 500 * time.Millisecond
 	// caughtUpPause follows a response that had all that there was. Without it, each new record would cost a request with all partitions.
 	caughtUpPause = 10 * time.Millisecond
+	// pauseForEach makes that pause longer for a request with many partitions.
+	pauseForEach = 100 * time.Microsecond
 
 	readCommitted = 1
 	noSession     = -1
@@ -34,31 +40,34 @@ type brokerState struct {
 
 // response is the result of a request.
 type response struct {
-	node       int32
-	asked      []*partition
-	askedAt    time.Time
-	partitions map[int32]*kmsg.FetchResponseTopicPartition
-	err        error
+	node    int32
+	asked   []*partition
+	askedAt time.Time
+	parts   []*kmsg.FetchResponseTopicPartition // for each of asked; nil if the response lacks it
+	err     error
 }
 
 func (r *Reader) broker(node int32) *brokerState {
 	if r.brokers[node] == nil {
-		r.brokers[node] = &brokerState{bytesMax: responseBytesMax}
+		r.brokers[node] = &brokerState{bytesMax: r.bytesMax}
 	}
 	return r.brokers[node]
 }
 
 // finishRequest adapts the next request to a response.
-func (b *brokerState) finishRequest(response *response) {
+func (b *brokerState) finishRequest(response *response, bytesMax int) {
 	b.busy = false
 	if response.err != nil {
 		b.bytesMax = max(b.bytesMax/2, responseBytesMin)
 		return
 	}
 
-	b.bytesMax = min(b.bytesMax*2, responseBytesMax)
+	b.bytesMax = min(b.bytesMax*2, bytesMax)
 	b.caughtUp = true
-	for _, data := range response.partitions {
+	for _, data := range response.parts {
+		if data == nil {
+			continue
+		}
 		if len(data.RecordBatches) >= responseBytesMin {
 			b.caughtUp = false
 		} else if _, next := wholeBatches(data.RecordBatches); next.Offset > 0 && next.Offset < data.LastStableOffset {
@@ -74,15 +83,15 @@ func (r *Reader) startRequest(node int32, partitions []*partition) {
 	for _, p := range partitions {
 		p.fetching = true
 	}
-	request := r.newRequest(partitions, min(b.bytesMax, responsesBytesMax/len(r.brokers)))
-	pauses := b.caughtUp
+	request := newRequest(partitions, min(b.bytesMax, responsesBytesMax/len(r.brokers)))
+	pauses := b.caughtUp && slices.ContainsFunc(partitions, func(p *partition) bool { return p.next.Offset >= p.knownEnd })
 
 	go func() {
 		if pauses {
-			time.Sleep(caughtUpPause)
+			time.Sleep(max(caughtUpPause, time.Duration(len(partitions))*pauseForEach))
 		}
 		result := &response{node: node, asked: partitions, askedAt: time.Now()}
-		result.partitions, result.err = r.send(node, request)
+		result.parts, result.err = r.send(node, request)
 		select {
 		case r.responses <- result:
 		case <-r.ctx.Done():
@@ -90,46 +99,60 @@ func (r *Reader) startRequest(node int32, partitions []*partition) {
 	}()
 }
 
-func (r *Reader) newRequest(partitions []*partition, bytesMax int) *kmsg.FetchRequest {
-	topic := kmsg.NewFetchRequestTopic()
-	topic.Topic = r.meta.Name
-	topic.TopicID = r.meta.ID
-	topic.Partitions = make([]kmsg.FetchRequestTopicPartition, len(partitions))
-	for i, p := range partitions {
-		asked := &topic.Partitions[i]
-		asked.Default()
-		asked.Partition = p.number
-		asked.CurrentLeaderEpoch = r.meta.leaders[p.number].epoch
-		asked.FetchOffset = p.next.Offset
-		asked.LastFetchedEpoch = p.next.Epoch
-		asked.PartitionMaxBytes = int32(max(bytesMax/len(partitions), partitionBytesMin))
-	}
-
+// newRequest keeps the order of the partitions, so a topic may have several entries.
+func newRequest(partitions []*partition, bytesMax int) *kmsg.FetchRequest {
 	request := kmsg.NewPtrFetchRequest()
 	request.MaxWaitMillis = int32(fetchWaitMax.Milliseconds())
 	request.MinBytes = 1
 	request.MaxBytes = int32(bytesMax)
 	request.IsolationLevel = readCommitted
 	request.SessionEpoch = noSession
-	request.Topics = []kmsg.FetchRequestTopic{topic}
+
+	for i, p := range partitions {
+		meta := &p.stream.meta
+		if i == 0 || partitions[i-1].stream != p.stream {
+			request.Topics = append(request.Topics, kmsg.FetchRequestTopic{Topic: meta.Name, TopicID: meta.ID})
+		}
+
+		asked := kmsg.NewFetchRequestTopicPartition()
+		asked.Partition = p.number
+		asked.CurrentLeaderEpoch = meta.leaders[p.number].epoch
+		asked.FetchOffset = p.next.Offset
+		asked.LastFetchedEpoch = p.next.Epoch
+		asked.PartitionMaxBytes = int32(max(bytesMax/len(partitions), partitionBytesMin))
+
+		topic := &request.Topics[len(request.Topics)-1]
+		topic.Partitions = append(topic.Partitions, asked)
+	}
 	return request
 }
 
-// send returns the partitions of the response by their numbers.
-func (r *Reader) send(node int32, request *kmsg.FetchRequest) (map[int32]*kmsg.FetchResponseTopicPartition, error) {
-	response, err := request.RequestWith(r.ctx, r.topic.client.Broker(int(node)))
-	if err != nil {
-		return nil, err
-	}
-	if err := kerr.ErrorForCode(response.ErrorCode); err != nil {
-		return nil, err
-	}
+// partKey names a partition in a response, which has either the name of its topic or the id.
+type partKey struct {
+	name      string
+	id        [16]byte
+	partition int32
+}
 
-	partitions := make(map[int32]*kmsg.FetchResponseTopicPartition, len(request.Topics[0].Partitions))
-	for _, topic := range response.Topics {
-		for i := range topic.Partitions {
-			partitions[topic.Partitions[i].Partition] = &topic.Partitions[i]
+// send returns the response's part for each partition of the request, in that order. The list is complete even after an error.
+func (r *Reader) send(node int32, request *kmsg.FetchRequest) (parts []*kmsg.FetchResponseTopicPartition, err error) {
+	found := make(map[partKey]*kmsg.FetchResponseTopicPartition)
+	response, err := request.RequestWith(r.ctx, r.cluster.client.Broker(int(node)))
+	if err == nil {
+		err = kerr.ErrorForCode(response.ErrorCode)
+		for _, topic := range response.Topics {
+			for i := range topic.Partitions {
+				found[partKey{topic.Topic, topic.TopicID, topic.Partitions[i].Partition}] = &topic.Partitions[i]
+			}
 		}
 	}
-	return partitions, nil
+
+	for _, topic := range request.Topics {
+		for _, asked := range topic.Partitions {
+			byName := partKey{name: topic.Topic, partition: asked.Partition}
+			byID := partKey{id: topic.TopicID, partition: asked.Partition}
+			parts = append(parts, cmp.Or(found[byID], found[byName]))
+		}
+	}
+	return parts, err
 }

@@ -36,7 +36,7 @@ type List struct {
 // AddOffsets adds a range. A run finds it again if the last one was killed before its position had passed it.
 func (l *List) AddOffsets(loss fetch.Loss) {
 	isSame := func(known fetch.Loss) bool {
-		return known.Partition == loss.Partition && known.FromOffset == loss.FromOffset
+		return known.Topic == loss.Topic && known.Partition == loss.Partition && known.FromOffset == loss.FromOffset
 	}
 	l.Offsets = append(slices.DeleteFunc(l.Offsets, isSame), loss)
 }

@@ -13,7 +13,7 @@ import (
 
 func TestParse_OpensTheStoredSample(t *testing.T) {
 	want := List{
-		Offsets: []fetch.Loss{{Partition: 2, FromOffset: 10, ToOffset: 19}}, UnlistedOffsets: 5,
+		Offsets: []fetch.Loss{{Topic: "orders", Partition: 2, FromOffset: 10, ToOffset: 19}}, UnlistedOffsets: 5,
 		Files:        []follow.Loss{{File: "app.log", From: 100, Bytes: 20, Why: "deleted or cut before it was sent"}},
 		SkippedInput: true, ByJournal: true, ByKafka: true, ToldRejections: 3,
 	}

@@ -1,12 +1,15 @@
 package produce
 
 import (
+	"cmp"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"log/slog"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -34,11 +37,11 @@ const defaultJournalPath = "in the user's data directory"
 func NewCmdCopy(f *cli.Factory) *cobra.Command {
 	w := &options{Copy: new(copyOptions)}
 	cmd := &cobra.Command{
-		Use:     "copy SOURCE [TARGET]",
-		Short:   "Copy the records of a topic to another topic or cluster",
+		Use:     "copy {SOURCE [TARGET] | --topics NAMES}",
+		Short:   "Copy topics to other topics or another cluster, with their consumer groups",
 		Long:    copyHelp,
 		Example: copyExamples,
-		Args:    cobra.RangeArgs(1, 2),
+		Args:    cobra.MaximumNArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := w.parseCopyArgs(args, cmd.Flags(), f); err != nil {
 				return cli.UsageError(err)
@@ -64,6 +67,9 @@ keeps its partition, unless its key or the number of partitions changes: then it
 
 A missing target is created with the source's partitions and settings. An existing one must be empty, unless --append is given.
 
+--topics copies many topics under their names. --verify compares both sides, and exits with 2 if they differ. --groups gives consumer
+groups the positions from which they read exactly what they have not read.
+
 Records that retention deletes before they are read are lost, and the exit code is 4.
 
 ` + FormatHelp + `
@@ -74,7 +80,8 @@ In a copy, %f is the source's topic and partition, and %n its offset.
 const copyExamples = `  omnibus copy orders --from-brokers old:9092 --brokers new:9092 --resume
   omnibus copy orders orders-replay --brokers localhost:9092 --since 2h --until 1h
   omnibus copy orders --from-config prod.properties --config staging.properties --register --rate 10MB/s
-  omnibus copy orders --from-brokers old:9092 --brokers new:9092 --resume=/var/lib/omnibus/orders --follow`
+  omnibus copy orders --from-brokers old:9092 --brokers new:9092 --resume=/var/lib/omnibus/orders --follow
+  omnibus copy --topics 'shop.*,audit' --from-brokers old:9092 --brokers new:9092 --groups billing`
 
 func (w *options) addCopyFlags(flags *pflag.FlagSet) {
 	c := w.Copy
@@ -103,21 +110,22 @@ func (w *options) addCopyFlags(flags *pflag.FlagSet) {
 
 // parseCopyArgs sets the topics from the arguments, and checks the flags.
 func (w *options) parseCopyArgs(args []string, flags *pflag.FlagSet, f *cli.Factory) error {
-	c := w.Copy
-	source := args[0]
-	w.Topic = args[len(args)-1]
-	c.config.Source.Topic = source
-	c.config.Target.Topic = w.Topic
+	c := &w.Copy.config
+	endsWithBareResume := w.Resume == defaultJournalPath && w.resumeAt.argumentsAfter() == 1
+	if endsWithBareResume && (len(args) == 2 || len(c.Topics) > 0) {
+		return fmt.Errorf("%s follows --resume, and would be taken for a topic: write --resume=%[1]s, or put it beside the source", args[len(args)-1])
+	}
 
 	var m cli.UsageErrors
-	if last := args[len(args)-1]; w.Resume == defaultJournalPath && len(args) == 2 && w.resumeAt.argumentsAfter() == 1 {
-		return fmt.Errorf("%s follows --resume, and would be the target topic: write --resume=%[1]s, or put it beside the source", last)
+	if flags.Changed("topics") {
+		w.Resume = cmp.Or(w.Resume, defaultJournalPath)
+		m.AddIf(len(args) > 0, "--topics and the argument %s cannot be used together: separate the names by commas, and put patterns in quotes", strings.Join(args, " "))
+		m.AddIf(!w.Copy.from.namesCluster(f), "--topics keeps the names of the topics, so it needs the source's cluster: add --from-brokers")
+	} else {
+		m.Add(w.takeCopyTopics(args))
 	}
-	if source != w.Topic || source == "" { // the target is checked by the run
-		m.Add(admin.CheckTopic(source))
-	}
-	m.AddIf(w.Topic == "", "the name of the target is empty")
-	m.Add(c.config.Flags.Check(flags, w.Follow))
+
+	m.Add(c.Flags.Check(flags, w.Follow))
 	m.AddIf(w.Follow && w.Resume == "", "--follow requires --resume, which stores the position in the source")
 	m.AddIf(flags.Changed("on-doubt") && w.Resume == "", "--on-doubt requires --resume")
 	m.AddIf(w.DryRun && w.Follow, "--dry-run reads the source once: omit --follow")
@@ -133,6 +141,26 @@ func (w *options) parseCopyArgs(args []string, flags *pflag.FlagSet, f *cli.Fact
 	return w.locateCopyJournal(f)
 }
 
+// takeCopyTopics sets the source and the target of a copy of one topic. The run checks the target's name.
+func (w *options) takeCopyTopics(args []string) error {
+	if len(args) == 0 {
+		return errors.New("SOURCE is missing: name a topic, or several with --topics")
+	}
+
+	c := &w.Copy.config
+	c.SourceTopic = args[0]
+	c.TargetTopic = args[len(args)-1]
+	w.Topic = c.TargetTopic
+
+	if c.TargetTopic == "" {
+		return errors.New("the name of the target is empty")
+	}
+	if c.SourceTopic != c.TargetTopic {
+		return admin.CheckTopic(c.SourceTopic)
+	}
+	return nil
+}
+
 // locateCopyJournal chooses the folder of a --resume that names none. It does not depend on the working directory, because a run
 // that missed it would copy everything again.
 func (w *options) locateCopyJournal(f *cli.Factory) error {
@@ -143,7 +171,14 @@ func (w *options) locateCopyJournal(f *cli.Factory) error {
 	if err != nil {
 		return errors.New("no home directory is set in the environment: write --resume=DIR to choose where the position is stored")
 	}
-	w.Resume = filepath.Join(filepath.Dir(brokerDir), "copies", w.Copy.config.Source.Topic, w.Topic)
+
+	c := &w.Copy.config
+	name := filepath.Join(c.SourceTopic, c.TargetTopic)
+	if len(c.Topics) > 0 { // no topic has such a name, and a list may be longer than a file's name
+		sum := sha256.Sum256([]byte(strings.Join(slices.Sorted(slices.Values(c.Topics)), ",")))
+		name = fmt.Sprintf("topics+%x", sum[:6])
+	}
+	w.Resume = filepath.Join(filepath.Dir(brokerDir), "copies", name)
 	return nil
 }
 
@@ -157,6 +192,9 @@ func (w *options) copy(ctx context.Context, f *cli.Factory) error {
 
 	if err := w.openRegistries(f); err != nil {
 		return err
+	}
+	if w.Copy.config.Verify {
+		return w.verify(ctx, f)
 	}
 	return w.runAll(ctx, f)
 }

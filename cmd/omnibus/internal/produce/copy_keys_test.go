@@ -130,6 +130,7 @@ func TestCopy_ATranslatedKeyGoesWhereProducersWillPutIt(t *testing.T) {
 	checkCopy(t, clitest.Command{Stdin: "1\n"}.Run(t.Context(), t, "produce", "other", "--embedded", "--data", to, "--value-schema", otherSchema, "--register"), cli.ExitOK)
 
 	checkCopy(t, clitest.Run(t, "copy", "users", "--from-embedded", "--from-data", from, "--embedded", "--data", to, "--register"), cli.ExitOK)
+	checkCopy(t, clitest.Run(t, "copy", "users", "--from-embedded", "--from-data", from, "--embedded", "--data", to, "--verify"), cli.ExitOK, "40 records")
 	send(to, "users")
 
 	places := make(map[string]int)

@@ -70,7 +70,7 @@ func TestCopyResume_ReportsWhatRetentionHasDeleted(t *testing.T) {
 	p.writeValues(0, "lost", "lost", "b")
 	p.deleteBefore(4)
 	r := p.copy(cli.ExitBadInput, resume, "offsets 2 to 3 were deleted", "lost: up to 2 records")
-	if want := []fetch.Loss{{FromOffset: 2, ToOffset: 3}}; r.summary.Lost != 2 || !slices.Equal(r.summary.Losses, want) {
+	if want := []fetch.Loss{{Topic: "t", FromOffset: 2, ToOffset: 3}}; r.summary.Lost != 2 || !slices.Equal(r.summary.Losses, want) {
 		t.Errorf("%+v", r.summary)
 	}
 	p.copy(cli.ExitOK, resume)

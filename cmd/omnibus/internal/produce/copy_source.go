@@ -5,14 +5,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
+	"strings"
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/admin"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/fetch"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/losses"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/service"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/topiccopy"
 )
 
@@ -22,7 +24,7 @@ const fetchMemory = 40 << 20
 // largeRecordRemedy has two parts, because a topic's limit counts compressed bytes, and the producer's does not.
 const largeRecordRemedy = "raise the limit with -X max.request.size=BYTES; if the source has the record compressed, add --compression zstd as well"
 
-// topicSource gives the records of a topiccopy.Copy to a sink.
+// topicSource gives the records of a topiccopy.Job to a sink.
 type topicSource struct {
 	config  topiccopy.Config
 	origin  *originFlags
@@ -32,39 +34,46 @@ type topicSource struct {
 	display *display
 
 	originCluster *connect.Target // nil if the source is on the target's cluster
-	copy          *topiccopy.Copy
+	job           *topiccopy.Job
 	sizes         sizeCheck
 	badRecords    uint64
-	stopWatch     func()
+	stopWatching  func()
+	groups        []topiccopy.GroupResult
 }
 
-// open finds out what is left to copy, checks that the target can take it, and creates a missing target.
-func (t *topicSource) open(ctx context.Context) (err error) {
+// open finds out what is left to copy, checks that the targets can take it, and creates the missing ones.
+func (t *topicSource) open(ctx context.Context) error {
 	if err := t.ledger.openDLQ(); err != nil {
 		return err
 	}
+	if err := t.openJob(ctx); err != nil {
+		return err
+	}
+	tuneForCopy(&t.to.config, t.job.MessageBytesMax())
+	t.sizes = newSizeCheck(t.to.config)
+
+	if err := t.output.open(ctx); err != nil {
+		return err
+	}
+	if err := t.job.Plan(ctx); err != nil {
+		return err
+	}
+	return t.output.begin(ctx, t.job)
+}
+
+// openJob connects to the source, and finds the topics.
+func (t *topicSource) openJob(ctx context.Context) (err error) {
 	if err := t.completeConfig(ctx); err != nil {
 		return err
 	}
-	if t.copy, err = topiccopy.Open(t.config); err != nil {
+	if t.job, err = topiccopy.Open(t.config); err != nil {
 		return err
 	}
-	t.display.watchSource(t.copy.Trouble)
 
-	if err := t.copy.Describe(ctx); err != nil {
-		return err
-	}
-	tuneForCopy(&t.to.config, t.copy.MessageBytesMax())
-	t.sizes = newSizeCheck(t.to.config)
-
-	last, err := t.output.lastState(ctx)
-	if err != nil {
-		return err
-	}
-	if err := t.copy.Plan(ctx, last); err != nil {
-		return err
-	}
-	return t.output.begin(ctx, t.copy.State())
+	t.display.watchSource(func() service.State {
+		return service.State{SourceErr: t.job.Trouble(), Behind: t.job.Behind()}
+	})
+	return t.job.Describe(ctx)
 }
 
 // completeConfig adds the clusters, and what connects the copy to the run.
@@ -89,7 +98,9 @@ func (t *topicSource) completeConfig(ctx context.Context) (err error) {
 
 	c.Warn = t.ledger.errors.printLine
 	c.Inform = t.display.inform
-	c.LogsTroubles = t.display.service != nil
+	c.OnTrouble = t.reportTrouble
+	c.OnFailure = func(err error) { t.ledger.errors.printLine(cli.MoveHintToOwnLine("gave up: " + err.Error())) }
+	c.Recover = t.to.factory.Recover
 	c.OnLoss = t.reportLoss
 	return nil
 }
@@ -108,20 +119,21 @@ func tuneForCopy(config *omnibus.Config, messageBytesMax int64) {
 }
 
 func (t *topicSource) read(ctx context.Context) {
-	if !t.config.DryRun { // it outlasts the reading, because records for a deleted topic would wait for their timeout
-		t.stopWatch = startWatch(context.WithoutCancel(ctx), t.to.factory, t.ledger, t.copy.AwaitTargetLoss)
+	if !t.config.DryRun {
+		t.stopWatching = t.startWatching(ctx)
 	}
 
 	checkSize := t.checkSize
 	for !t.ledger.stop.Load() {
-		records, err := t.copy.Next(ctx, checkSize)
-		if err != nil && t.handleReadError(ctx, err) {
+		group, err := t.job.Next(ctx, checkSize)
+		if bad, isBad := errors.AsType[*topiccopy.BadRecordError](err); isBad {
+			t.handleBadRecord(bad)
 			continue
 		}
-		if err != nil {
+		if err != nil { // the end, or that of ctx
 			break
 		}
-		if !t.output.send(ctx, records) {
+		if !t.output.send(ctx, group) {
 			return
 		}
 	}
@@ -135,22 +147,7 @@ func (t *topicSource) checkSize(record *omnibus.Record) error {
 	return nil
 }
 
-// handleReadError reports whether to continue.
-func (t *topicSource) handleReadError(ctx context.Context, err error) bool {
-	failed, isOfRecord := errors.AsType[*topiccopy.RecordError](err)
-	switch {
-	case errors.Is(err, io.EOF) && !isOfRecord, ctx.Err() != nil:
-	case !isOfRecord:
-		t.ledger.fail("gave up: " + err.Error())
-	case !failed.IsBadInput:
-		t.ledger.failAt(failed.Record.Tag, err.Error())
-	default:
-		return t.handleBadRecord(failed)
-	}
-	return false
-}
-
-func (t *topicSource) handleBadRecord(bad *topiccopy.RecordError) bool {
+func (t *topicSource) handleBadRecord(bad *topiccopy.BadRecordError) {
 	letter := t.ledger.deadLetterOfError(&bad.Record, bad.Err)
 	letter.Raw = bad.LacksContent // without its bytes, the record must not look like a tombstone
 	if !errors.Is(bad, omnibus.ErrRecordTooLarge) {
@@ -159,58 +156,67 @@ func (t *topicSource) handleBadRecord(bad *topiccopy.RecordError) bool {
 
 	t.badRecords++
 	if !t.ledger.handleBadInput(letter, fmt.Errorf("%s: %w", t.LocationOf(bad.Record.Tag), bad)) {
-		return false
+		t.job.Stop()
+		return
 	}
 
 	t.output.losses().add(func(l *losses.List) { l.SkippedInput = true })
-	t.copy.Skip()
-	return true
+	t.job.Skip()
+}
+
+func (t *topicSource) reportTrouble(err error, isOfSource bool) {
+	if !isOfSource || t.display.service == nil { // a service logs the troubles of its source
+		t.ledger.errors.print(fmt.Errorf("still trying: %w", err))
+	}
 }
 
 func (t *topicSource) reportLoss(loss fetch.Loss) {
-	topic := t.config.Source.Topic
 	t.output.losses().add(func(l *losses.List) { l.AddOffsets(loss) })
-	t.display.service.OnDataLost(omnibus.DataLoss{Topic: topic, Partition: loss.Partition, FromOffset: loss.FromOffset, ToOffset: loss.ToOffset})
-	t.ledger.errors.print(fmt.Errorf("source %s, partition %d: the offsets %d to %d were deleted before they were read, so their records are lost",
-		topic, loss.Partition, loss.FromOffset, loss.ToOffset))
+	t.display.service.OnDataLost(omnibus.DataLoss(loss))
+	t.ledger.errors.print(fmt.Errorf("source %s, %w, so their records are lost", loss.Topic, loss))
 }
 
-// confirm makes sure that the acknowledged records are in the topic that has the target's name now.
+// confirm makes sure that the acknowledged records are in the topics that have the targets' names now. Then it moves the groups.
 func (t *topicSource) confirm(ctx context.Context) {
-	if t.stopWatch == nil {
-		return
+	if t.stopWatching != nil {
+		t.stopWatching()
 	}
-	t.stopWatch()
 
-	if ctx.Err() != nil || t.ledger.status.fatal {
-		return
+	hasEnded := ctx.Err() == nil && !t.ledger.status.fatal
+	if hasEnded && !t.config.DryRun {
+		if err := t.job.ConfirmTargets(ctx); err != nil && ctx.Err() == nil {
+			t.ledger.fail("gave up: " + err.Error())
+			hasEnded = false
+		}
 	}
-	if err := t.copy.ConfirmTarget(ctx); err != nil && ctx.Err() == nil {
-		t.ledger.fail("gave up: " + err.Error())
+
+	if hasEnded {
+		t.groups = t.job.MoveGroups(ctx)
+	} else {
+		for _, group := range t.config.Groups {
+			t.groups = append(t.groups, topiccopy.GroupResult{Group: group, Error: "the copy has not ended"})
+		}
 	}
-}
-
-// CopySummary is the part of a summary that only a copy has.
-type CopySummary struct {
-	// Source is the name of the topic that was read.
-	Source string `json:"source"`
-	// Lost is the number of offsets that were deleted before they were read. Losses has their ranges.
-	Lost   int64        `json:"lost"`
-	Losses []fetch.Loss `json:"losses,omitempty"`
-	// Registered has the subject of each schema that was added to the target's registry.
-	Registered []string `json:"registered,omitempty"`
-
-	stoppedAtBadInput bool
+	if len(t.job.Failures()) > 0 {
+		t.ledger.markFailed()
+	}
 }
 
 func (t *topicSource) finish(s *Summary) error {
 	known := t.output.losses().list()
-	s.CopySummary = &CopySummary{Source: t.config.Source.Topic, Lost: known.OffsetCount(), Losses: known.Offsets, Registered: t.copy.Registered()}
+	s.CopySummary = &CopySummary{
+		Source: t.config.SourceTopic, Topics: t.job.Topics(), Unfinished: t.job.Failures(), Groups: t.groups,
+		Lost: known.OffsetCount(), Losses: known.Offsets, Registered: t.job.Registered(), isDryRun: t.config.DryRun,
+	}
+	if patterns := t.config.Topics; len(patterns) > 0 {
+		s.Source = strings.Join(patterns, ",")
+		s.Topic = cli.Plural(s.Topics, "topic")
+		s.hasManyTopics = true
+	}
+
+	s.Created = t.job.Created()
 	s.journal.isPartial = !s.Complete
 	s.status.badInput = s.status.badInput || s.Lost > 0
-	if t.copy.HasCreatedTarget() {
-		s.Created = []string{t.to.topic}
-	}
 
 	// The usual advice after a stop is to correct a line, which a topic does not allow.
 	s.stoppedAtBadInput = s.status.stopped
@@ -219,8 +225,8 @@ func (t *topicSource) finish(s *Summary) error {
 }
 
 func (t *topicSource) close() {
-	if t.copy != nil {
-		t.copy.Close()
+	if t.job != nil {
+		t.job.Close()
 	}
 	if t.originCluster == nil {
 		return
@@ -233,7 +239,7 @@ func (t *topicSource) close() {
 // Count implements inputState, like the methods that follow.
 func (t *topicSource) Count() uint64 { return t.output.count() + t.badRecords }
 
-func (t *topicSource) LocationOf(tag uint64) input.RecordLocation { return t.copy.LocationOf(tag) }
-func (t *topicSource) Progress() (done, total int64)              { return t.copy.Progress() }
+func (t *topicSource) LocationOf(tag uint64) input.RecordLocation { return t.job.LocationOf(tag) }
+func (t *topicSource) Progress() (done, total int64)              { return t.job.Progress() }
 func (*topicSource) Warnings() []input.Warning                    { return nil }
 func (*topicSource) IsTerminal() bool                             { return false }

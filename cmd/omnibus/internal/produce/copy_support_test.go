@@ -26,6 +26,7 @@ type copyPair struct {
 	from, to *kafkatest.Cluster
 	writer   *kgo.Client // to the source
 	dir      string      // for --resume
+	what     []string    // replaces the argument "t"
 }
 
 func newCopyPair(t *testing.T, partitions int, settings map[string]string) *copyPair {
@@ -92,7 +93,11 @@ func (p *copyPair) deleteBefore(offset int64) {
 func (p *copyPair) resume() string { return "--resume=" + p.dir }
 
 func (p *copyPair) args(flags ...string) []string {
-	return append([]string{"copy", "t", "--from-brokers", p.from.Brokers()[0], "-b", p.to.Brokers()[0], "--summary", "json"}, flags...)
+	what := p.what
+	if what == nil {
+		what = []string{"t"}
+	}
+	return slices.Concat([]string{"copy"}, what, []string{"--from-brokers", p.from.Brokers()[0], "-b", p.to.Brokers()[0], "--summary", "json"}, flags)
 }
 
 // copyResult is the result of a copy, with its summary.

@@ -40,6 +40,13 @@ func (d *destination) connectForSending(ctx context.Context, more ...connect.Set
 	return d.flags.OpenForProduce(ctx, d.factory, slices.Concat(d.settings, more)...)
 }
 
+// use takes the configuration of the cluster that was connected to.
+func (d *destination) use(target *connect.Target) {
+	target.LogNotes(d.factory.Logger())
+	d.config = target.Config
+	d.cluster = target.Cluster
+}
+
 // setting returns the effective value of a numeric setting.
 func (d *destination) setting(name string) int64 { return admin.IntSetting(d.config, name) }
 

@@ -20,8 +20,9 @@ type display struct {
 	service  *service.Service // nil unless the command runs as one
 	observer *observe.Server  // nil without --metrics and --live
 
-	sourceTrouble   func() error // why the source cannot be read at the moment; may be nil
-	warningsPrinted int          // of the source; one goroutine at a time prints them
+	sourceState     func() service.State // may be nil
+	stuckTopics     func() []string      // whose reading is paused; may be nil
+	warningsPrinted int                  // of the source; one goroutine at a time prints them
 }
 
 // printNewWarnings prints the source's warnings while the user can still stop the run.
@@ -35,10 +36,10 @@ func (d *display) printNewWarnings() {
 // inform prints a line that is no warning.
 func (d *display) inform(text string) { d.ledger.errors.printTo(d.factory.IO.Notes(), text) }
 
-// watchSource makes a service report the troubles of its source, also before there is a producer.
-func (d *display) watchSource(trouble func() error) {
-	d.sourceTrouble = trouble
-	d.service.Watch(func() service.State { return service.State{SourceErr: trouble()} })
+// watchSource makes a service report the state of its source, also before there is a producer.
+func (d *display) watchSource(state func() service.State) {
+	d.sourceState = state
+	d.service.Watch(state)
 }
 
 // watch shows the run's producer to those who observe it. rejected returns the number of records that Kafka has rejected, and
@@ -46,10 +47,14 @@ func (d *display) watchSource(trouble func() error) {
 func (d *display) watch(producer *omnibus.Producer, rejected func() int64, refusal func() error) {
 	d.observer.SetProducer(producer)
 	d.service.Watch(func() service.State {
-		state := service.State{Producer: producer, Rejected: rejected(), JournalErr: refusal()}
-		if d.sourceTrouble != nil {
-			state.SourceErr = d.sourceTrouble()
+		var state service.State
+		if d.sourceState != nil {
+			state = d.sourceState()
 		}
+
+		state.Producer = producer
+		state.Rejected = rejected()
+		state.JournalErr = refusal()
 		return state
 	})
 }

@@ -79,7 +79,7 @@ func (f *folderSource) Store(ctx context.Context, path string, records []omnibus
 		}
 	}
 
-	if err := f.journal.store(ctx, records, note, origin); err != nil {
+	if _, err := f.journal.store(ctx, records, note, origin); err != nil {
 		return err
 	}
 	f.accepted += uint64(len(records))

@@ -37,6 +37,8 @@ type journalSink struct {
 
 	// sourceRereads is set if the next run reads again what may not have been stored.
 	sourceRereads bool
+	// waitsForTopic pauses the reading while the journal knows that it cannot send a topic.
+	waitsForTopic bool
 	// stallWarning is printed if the source was read, and the journal's records do not get through. It may be empty.
 	stallWarning string
 	// onDataLost is called if Kafka has lost acknowledged records. It may be nil.
@@ -204,7 +206,7 @@ func (j *journalSink) send(ctx context.Context, record *omnibus.Record) bool {
 	if err := j.limiter.throttle(ctx, record); err != nil {
 		return j.ledger.handleEnqueueError(ctx, j.to, record, err)
 	}
-	delivery, err := j.retryUntilAccepted(ctx, func() (omnibus.Delivery, error) { return j.producer.Enqueue(ctx, *record) })
+	delivery, err := j.retryUntilAccepted(ctx, record.Topic, func() (omnibus.Delivery, error) { return j.producer.Enqueue(ctx, *record) })
 	if err != nil {
 		return j.ledger.handleEnqueueError(ctx, j.to, record, err)
 	}
@@ -227,18 +229,18 @@ func (j *journalSink) appendLine(lines []unsyncedLine, record *omnibus.Record) [
 }
 
 // retryUntilAccepted calls enqueue until the journal has room, and can send the topic. The writer of a piped input waits as long.
-func (j *journalSink) retryUntilAccepted(ctx context.Context, enqueue func() (omnibus.Delivery, error)) (omnibus.Delivery, error) {
+func (j *journalSink) retryUntilAccepted(ctx context.Context, topic string, enqueue func() (omnibus.Delivery, error)) (omnibus.Delivery, error) {
 	for {
 		delivery, err := enqueue()
 		_, isUnsendable := errors.AsType[*idempotence.QueryError](err)
-		mustWait := isUnsendable || errors.Is(err, omnibus.ErrBufferFull)
+		mustWait := (isUnsendable && j.waitsForTopic) || errors.Is(err, omnibus.ErrBufferFull)
 		if !mustWait || ctx.Err() != nil {
 			return delivery, err
 		}
 
 		j.ledger.errors.print(fmt.Errorf("reading is paused: %w", unwrapRecordError(err)))
 		time.Sleep(awaitPoll) // max.block.ms may be 0
-		pollUntil(ctx, func() bool { return j.queue.source.Refusal(j.to.topic) == nil })
+		pollUntil(ctx, func() bool { return j.queue.source.Refusal(topic) == nil })
 	}
 }
 

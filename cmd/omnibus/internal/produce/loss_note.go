@@ -79,7 +79,7 @@ func (n *lossNote) save(ctx context.Context, to *journalsource.Source) error {
 	if !isNew {
 		return nil
 	}
-	if err := saveNote(ctx, to, omnibus.JournalNote{Name: lossNoteName, Value: encoded}); err != nil {
+	if err := saveNotes(ctx, to, omnibus.JournalNote{Name: lossNoteName, Value: encoded}); err != nil {
 		n.add(func(*losses.List) {}) // the next call tries again
 		return err
 	}
@@ -120,11 +120,15 @@ func (n *lossNote) settle(closed journal.Journal, exitCode int) error {
 	if err := reopened.load(); err != nil {
 		return err
 	}
-	err := saveNote(context.Background(), reopened.source, omnibus.JournalNote{Name: lossNoteName, Value: encoded})
+	err := saveNotes(context.Background(), reopened.source, omnibus.JournalNote{Name: lossNoteName, Value: encoded})
 	return errors.Join(err, reopened.closeUnused())
 }
 
-// saveNote stores a note without records.
-func saveNote(ctx context.Context, to *journalsource.Source, note omnibus.JournalNote) error {
-	return to.Log().SaveNote(ctx, stored.Note{Name: note.Name, Value: string(note.Value), Written: time.Now().UnixMilli()})
+// saveNotes stores notes without records.
+func saveNotes(ctx context.Context, to *journalsource.Source, notes ...omnibus.JournalNote) error {
+	var converted []stored.Note
+	for _, note := range notes {
+		converted = append(converted, stored.Note{Name: note.Name, Value: string(note.Value), Written: time.Now().UnixMilli()})
+	}
+	return to.Log().SaveNote(ctx, converted...)
 }

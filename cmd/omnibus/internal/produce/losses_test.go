@@ -88,7 +88,7 @@ func TestCopyResume_AnotherExitCodeDoesNotClearALoss(t *testing.T) {
 	checkCopy(t, wait(), cli.ExitInterrupted)
 
 	r := p.copy(cli.ExitBadInput, []string{p.resume()})
-	if want := (fetch.Loss{ToOffset: 9}); r.summary.Lost != 10 || r.summary.Losses[0] != want {
+	if want := (fetch.Loss{Topic: "t", ToOffset: 9}); r.summary.Lost != 10 || r.summary.Losses[0] != want {
 		t.Errorf("%+v", r.summary)
 	}
 }
@@ -128,7 +128,7 @@ func TestCopyResume_EndsInsteadOfWaitingInDoubt(t *testing.T) {
 	other := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("t", 1))
 	checkCopy(t, clitest.Command{Stdin: "x\n"}.Run(t.Context(), t, "produce", "t", "-b", other.Brokers()[0], "--journal", p.dir), cli.ExitOK)
 
-	p.copy(cli.ExitFatal, []string{p.resume()}, "gave up: in doubt", "--on-doubt again", "1 not sent yet")
+	p.copy(cli.ExitFatal, []string{p.resume()}, "gave up: target t: in doubt", "--on-doubt again", "1 not sent yet")
 	p.copy(cli.ExitOK, []string{p.resume(), "--on-doubt", "again"})
 	p.wantValues("a")
 }

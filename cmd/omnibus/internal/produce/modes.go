@@ -151,16 +151,18 @@ func (b *builder) sendTopic() *run {
 func (b *builder) storeTopic() *run {
 	to := newPositionSink(b.newJournalSink(b.options.Resume))
 	to.stallWarning = copyStallWarning
-	to.endsInDoubt = !b.options.Follow
-	to.pacesSource = true
-	return b.assemble(b.newTopicSource(&savedCopy{to: to}), to, storedLayout.withCopy())
+	to.showsProgress = true
+
+	output := &savedCopy{to: to, hasManyTopics: len(b.options.Copy.config.Topics) > 0}
+	b.display.stuckTopics = output.readAhead.stuckTopics
+	return b.assemble(b.newTopicSource(output), to, storedLayout.withCopy())
 }
 
 // checkTopic reads a topic and looks at the target, but changes nothing.
 func (b *builder) checkTopic() *run {
 	to := newCheckSink(b.to, b.ledger, b.display)
 	to.needsCluster = true
-	return b.assemble(b.newTopicSource(&unsavedCopy{to: to, ledger: b.ledger}), to, checkedLayout.withCopy())
+	return b.assemble(b.newTopicSource(&unsavedCopy{to: to, ledger: b.ledger, stateDir: b.options.Resume}), to, checkedLayout.withCopy())
 }
 
 func (b *builder) newProducerSink() *producerSink {
@@ -170,7 +172,7 @@ func (b *builder) newProducerSink() *producerSink {
 }
 
 func (b *builder) newJournalSink(dir string) *journalSink {
-	j := &journalSink{to: b.to, ledger: b.ledger, display: b.display, limiter: b.limiter, unsynced: make(chan unsyncedGroup, unsyncedMax)}
+	j := &journalSink{to: b.to, ledger: b.ledger, display: b.display, limiter: b.limiter, waitsForTopic: true, unsynced: make(chan unsyncedGroup, unsyncedMax)}
 	j.queue.Dir = dir
 	j.queue.Again = b.options.resendsInDoubt()
 	return j
@@ -200,6 +202,7 @@ func (b *builder) newTopicSource(output copyOutput) *topicSource {
 	config.Again = w.resendsInDoubt()
 	config.DryRun = w.DryRun
 	config.IsBackup = w.Connect.Embedded
+	config.LoadState = output.loadState
 	config.GroupMax = output.groupMax()
 
 	b.to.sourceMemory = fetchMemory

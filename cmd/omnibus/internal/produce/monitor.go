@@ -95,8 +95,8 @@ func (w *monitor) checkTopicCreation(ctx context.Context) {
 
 // printAbortCause prints why the reading has ended, if the run was given up.
 func (w *monitor) printAbortCause(ctx context.Context) {
-	isPrintedAtEnd := w.sink.checkpoints.Err() != nil || wasGivenUp(ctx)
-	if wasAborted(ctx) && !isPrintedAtEnd {
+	isPrintedElsewhere := w.sink.checkpoints.Err() != nil || wasGivenUp(ctx)
+	if wasAborted(ctx) && !isPrintedElsewhere {
 		w.sink.ledger.errors.printLine("gave up: " + context.Cause(ctx).Error())
 	}
 }

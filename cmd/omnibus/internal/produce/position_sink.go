@@ -4,34 +4,26 @@ import (
 	"context"
 	"fmt"
 	"sync/atomic"
-	"time"
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/losses"
 	"github.com/omnibus-kafka/omnibus/internal/broker"
-	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 )
-
-// doubtCheckInterval is how often a sink that ends in doubt looks for that.
-const doubtCheckInterval = 200 * time.Millisecond
 
 // positionSink stores records in groups, each with the position of its source as a note. So the journal has a record if and only if a
 // position has passed it. What a position passes without a record reaches the disk before it: dead letters, and losses.
 type positionSink struct {
 	*journalSink
-	// endsInDoubt gives up the run if records in doubt would wait for the user.
-	endsInDoubt bool
-	// pacesSource keeps the reading close to the target, and shows its progress. It is for a source that keeps its records.
-	pacesSource bool
+	// showsProgress is for a source that knows how much it has.
+	showsProgress bool
 
 	losses lossNote
+	last   atomic.Pointer[omnibus.Delivery] // of the last group
 
-	last      atomic.Pointer[omnibus.Delivery] // of the last group
-	readAhead readAhead
-	outcomes  outcomeCounter // only for the progress
-	stopAll   []func()
+	outcomes     outcomeCounter // only for the progress
+	stopProgress func()
 }
 
 func newPositionSink(j *journalSink) *positionSink {
@@ -60,8 +52,7 @@ func (p *positionSink) open(ctx context.Context) error {
 		return err
 	}
 
-	if p.pacesSource {
-		p.readAhead.bytesMax = p.to.setting("buffer.memory") / 2
+	if p.showsProgress {
 		p.to.config.Trace = &omnibus.Trace{BatchDone: p.outcomes.addBatch}
 	}
 	p.onDataLost = func() { p.losses.add(func(l *losses.List) { l.ByKafka = true }) }
@@ -70,26 +61,8 @@ func (p *positionSink) open(ctx context.Context) error {
 
 func (p *positionSink) start(ctx, reading context.Context) {
 	p.journalSink.start(ctx, reading)
-
-	if p.pacesSource {
-		p.stopAll = append(p.stopAll, p.display.showProgress(func() (progress, bool) { return progressOf(p.producer, &p.outcomes), true }))
-	}
-	if p.endsInDoubt {
-		p.stopAll = append(p.stopAll, startWatch(ctx, p.to.factory, p.ledger, p.awaitDoubt))
-	}
-}
-
-// awaitDoubt returns an error once records wait because they are in doubt, or nil when ctx ends.
-func (p *positionSink) awaitDoubt(ctx context.Context) error {
-	for {
-		select {
-		case <-time.After(doubtCheckInterval):
-		case <-ctx.Done():
-			return nil
-		}
-		if doubt := p.queue.source.Doubt(p.to.topic); doubt != nil {
-			return fmt.Errorf("in doubt: %w; a run with --on-doubt again sends these records, which may duplicate some of them", doubt)
-		}
+	if p.showsProgress {
+		p.stopProgress = p.display.showProgress(func() (progress, bool) { return progressOf(p.producer, &p.outcomes), true })
 	}
 }
 
@@ -99,26 +72,22 @@ func (p *positionSink) note(ctx context.Context, name string) (value []byte, fou
 	return []byte(text), found, err
 }
 
-// lastRun returns when an earlier run has last saved the journal's checkpoint. It is zero if that is unknown.
-func (p *positionSink) lastRun() time.Time {
-	saved, _ := checkpoint.Parse(p.queue.source.Log().Checkpoint()) // the producer reports the error
-	return saved.At
-}
-
 // store adds records and the position after them atomically. origin finds a record's place in the source.
-func (p *positionSink) store(ctx context.Context, records []omnibus.Record, position omnibus.JournalNote, origin func(tag uint64) input.RecordLocation) error {
+func (p *positionSink) store(
+	ctx context.Context, records []omnibus.Record, position omnibus.JournalNote, origin func(tag uint64) input.RecordLocation,
+) (delivery omnibus.Delivery, err error) {
 	for i := range records {
 		if err := p.limiter.throttle(ctx, &records[i]); err != nil {
-			return err
+			return delivery, err
 		}
 	}
 	if err := p.saveWhatIsPassed(ctx); err != nil {
-		return err
+		return delivery, err
 	}
 
-	delivery, err := p.retryUntilAccepted(ctx, func() (omnibus.Delivery, error) { return p.producer.EnqueueAll(ctx, records, position) })
+	delivery, err = p.retryUntilAccepted(ctx, records[0].Topic, func() (omnibus.Delivery, error) { return p.producer.EnqueueAll(ctx, records, position) })
 	if err != nil {
-		return err
+		return delivery, err
 	}
 	p.last.Store(&delivery)
 
@@ -127,19 +96,15 @@ func (p *positionSink) store(ctx context.Context, records []omnibus.Record, posi
 		group.lines = p.appendLine(group.lines, &records[i])
 	}
 	p.unsynced <- group
-
-	if p.pacesSource {
-		p.readAhead.add(ctx, delivery, records)
-	}
-	return nil
+	return delivery, nil
 }
 
-// savePosition stores a position that has moved without any record.
-func (p *positionSink) savePosition(ctx context.Context, position omnibus.JournalNote) error {
-	if err := p.saveWhatIsPassed(ctx); err != nil {
+// savePositions stores positions that have moved without any record.
+func (p *positionSink) savePositions(ctx context.Context, positions []omnibus.JournalNote) error {
+	if err := p.saveWhatIsPassed(ctx); err != nil || len(positions) == 0 {
 		return err
 	}
-	return saveNote(ctx, p.queue.source, position)
+	return saveNotes(ctx, p.queue.source, positions...)
 }
 
 // sync waits until the disk has all groups, dead letters and losses so far. It may be called concurrently.
@@ -161,8 +126,8 @@ func (p *positionSink) saveWhatIsPassed(ctx context.Context) error {
 
 func (p *positionSink) drain(ctx context.Context) {
 	p.journalSink.drain(ctx)
-	for _, stop := range p.stopAll {
-		stop()
+	if p.showsProgress {
+		p.stopProgress()
 	}
 }
 

@@ -73,8 +73,11 @@ func (d *display) showProgress(snapshot func() (p progress, ok bool)) (stop func
 			if now, ok := snapshot(); ok {
 				now.elapsed = time.Since(began)
 				now.done, now.total = d.ledger.input.Progress()
+				if d.isEndless {
+					now.total = -1
+				}
 				now.deadLetters, _ = d.ledger.dlq.Counts()
-				d.printProgress(now.text(d.topic, &last))
+				d.printProgress(now.text(d.topic, &last), d.attention())
 				last = now
 			}
 		}
@@ -90,12 +93,27 @@ func (d *display) showProgress(snapshot func() (p progress, ok bool)) (stop func
 }
 
 // printProgress replaces the status line of a terminal, or prints a line.
-func (d *display) printProgress(text string) {
+// attention has a text for each topic that needs it.
+func (d *display) printProgress(text string, attention []string) {
 	if status := d.factory.IO.Status; status != nil {
-		status(text)
+		status(strings.Join(append(attention, text), "; "))
 		return
 	}
+
 	d.inform(text)
+	for _, line := range attention {
+		d.inform(line)
+	}
+}
+
+func (d *display) attention() (lines []string) {
+	if d.stuckTopics == nil {
+		return nil
+	}
+	for _, topic := range d.stuckTopics() {
+		lines = append(lines, topic+" waits for its target")
+	}
+	return lines
 }
 
 // text formats the progress on one line. Rates are averages since the earlier snapshot.

@@ -59,13 +59,14 @@ func (r *restore) open(ctx context.Context, from *input.Sources) error {
 // describeTopic returns the topic as it is, or as the brokers would create it. What they do not tell stays empty: the producer
 // reports an outage, and a user who may only write cannot know more.
 func (r *restore) describeTopic(ctx context.Context) (spec fetch.Spec, isMissing bool) {
-	topic, err := fetch.Open(r.to.config, r.to.topic)
+	cluster, err := fetch.Open(r.to.config)
 	if err != nil {
 		return spec, false
 	}
-	defer topic.Close()
-	topic.Patience = max(time.Duration(r.to.setting("max.block.ms")), 1) * time.Millisecond
+	defer cluster.Close()
+	cluster.Patience = max(time.Duration(r.to.setting("max.block.ms")), 1) * time.Millisecond
 
+	topic := cluster.Topic(r.to.topic)
 	_, err = topic.Describe(ctx)
 	if errors.Is(err, fetch.ErrMissing) {
 		spec, _ = topic.Preview(ctx, fetch.Spec{Partitions: fetch.BrokersDefault, Replicas: fetch.BrokersDefault})

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
@@ -44,9 +43,7 @@ func (r *run) execute(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() { err = JoinCloseError(r.factory, err, target.Close()) }()
-	target.LogNotes(r.factory.Logger())
-	r.to.config = target.Config
-	r.to.cluster = target.Cluster
+	r.to.use(target)
 
 	defer func() {
 		r.source.close()
@@ -71,7 +68,7 @@ func (r *run) execute(ctx context.Context) (err error) {
 
 // confirmer is a source that has the last word on whether its records have arrived.
 type confirmer interface {
-	// confirm is called after the sink has drained.
+	// confirm is called after the sink has drained. ctx has ended if the run was interrupted or given up.
 	confirm(ctx context.Context)
 }
 
@@ -100,34 +97,16 @@ func (r *run) transfer(ctx context.Context) time.Duration {
 		source.confirm(ctx)
 	}
 	if wasGivenUp(ctx) {
-		l.fail("gave up: " + context.Cause(ctx).Error())
+		l.markFailed()
 	}
 	return took
 }
 
-// givenUpError is the cause with which a watch ends a run. The run prints it.
-type givenUpError struct{ error }
+// errGivenUp is the cause with which a source ends a run whose records would wait for ever. It has printed why.
+var errGivenUp = errors.New("the target takes no records")
 
-// wasGivenUp reports whether a watch has ended the run. No outcome is waited for then.
-func wasGivenUp(ctx context.Context) bool { return errors.As(context.Cause(ctx), new(givenUpError)) }
-
-// startWatch gives up the run if await returns an error. await must return when its context ends, which stop causes.
-func startWatch(ctx context.Context, f *cli.Factory, l *ledger, await func(context.Context) error) (stop func()) {
-	ctx, cancel := context.WithCancel(ctx)
-
-	var watching sync.WaitGroup
-	watching.Go(func() {
-		defer f.Recover()
-		if err := await(ctx); err != nil {
-			l.giveUp(givenUpError{err})
-		}
-	})
-
-	return func() {
-		cancel()
-		watching.Wait()
-	}
-}
+// wasGivenUp reports whether that has happened. No outcome is waited for then.
+func wasGivenUp(ctx context.Context) bool { return context.Cause(ctx) == errGivenUp }
 
 // wasAborted reports whether the reading ended for another reason than an interrupt or its normal end.
 func wasAborted(reading context.Context) bool {

@@ -139,10 +139,11 @@ func (s *Summary) exitCode() int {
 	leavesRecords := s.journal.waiting > 0
 	wroteNone := s.NotWritten > 0 && s.Acked == 0 && s.Unknown == 0
 	staysUnknown := s.Unknown > 0 && !t.followed // if followed, the next run finds out
+	gaveUp := t.fatal || wroteNone || s.hasUnmovedGroup()
 
 	return cli.MostSevere(
 		cli.ExitCodeIf(t.interrupted || (t.followed && leavesRecords), cli.ExitInterrupted),
-		cli.ExitCodeIf(t.fatal || wroteNone || leavesRecords, cli.ExitFatal),
+		cli.ExitCodeIf(gaveUp || leavesRecords, cli.ExitFatal),
 		cli.ExitCodeIf(staysUnknown || t.leftOut > 0 || s.LostByKafka || t.lostByJournal, cli.ExitUnknown),
 		cli.ExitCodeIf(s.NotWritten > 0 || s.journal.rejected > 0, cli.ExitNotWritten),
 		cli.ExitCodeIf(t.badInput || len(s.Missing) > 0, cli.ExitBadInput),
@@ -155,6 +156,9 @@ func (s *Summary) report(io *cli.IO, flags *Flags, as layout) error {
 	code := s.exitCode()
 	if !flags.Quiet || code != cli.ExitOK {
 		fmt.Fprintln(summaryOutput(io, code), "omnibus:", as.text(s))
+		for _, line := range s.CopySummary.lines() {
+			fmt.Fprintln(summaryOutput(io, code), "omnibus:", line)
+		}
 	}
 	if flags.Summary == summaryJSON {
 		if err := as.json(s, json.NewEncoder(io.Out)); err != nil {

@@ -56,6 +56,9 @@ func (s *Summary) sentText() string {
 	return b.String()
 }
 
+// createdShownMax is the number of new topics up to which a summary names them.
+const createdShownMax = 10
+
 // createdText returns the part of a summary about new topics, which may show that a name was misspelt.
 func createdText(topics []string) string {
 	switch len(topics) {
@@ -63,6 +66,9 @@ func createdText(topics []string) string {
 		return ""
 	case 1:
 		return "; created the topic " + topics[0]
+	}
+	if len(topics) > createdShownMax {
+		return "; created " + cli.Plural(len(topics), "topic")
 	}
 	return "; created the topics " + strings.Join(topics, ", ")
 }
@@ -217,19 +223,4 @@ func (s *Summary) checkedText() string {
 		text += "; some of the input was not read"
 	}
 	return text
-}
-
-// text returns what a copy adds to the summary of its sink.
-func (c *CopySummary) text() string {
-	var b strings.Builder
-	if len(c.Registered) > 0 {
-		fmt.Fprintf(&b, "; schemas that were new to the target's registry: %s", cli.FormatCount(uint64(len(c.Registered))))
-	}
-	if c.Lost > 0 {
-		fmt.Fprintf(&b, "; lost: up to %s that the source deleted before they were read", cli.FormatCountWithNoun(uint64(c.Lost), "record"))
-	}
-	if c.stoppedAtBadInput {
-		b.WriteString("; stopped at bad input, the rest was not read: --on-bad-input skip or dlq continues past it")
-	}
-	return b.String()
 }

@@ -21,6 +21,8 @@ type Health struct {
 	// Waiting is the number of records that Kafka does not have yet, and WaitingFor the reason, if one is known.
 	Waiting    int64  `json:"waiting"`
 	WaitingFor string `json:"waiting_for,omitempty"`
+	// Behind is State.Behind.
+	Behind *int64 `json:"behind,omitempty"`
 	// Rejected is State.Rejected.
 	Rejected int64 `json:"rejected"`
 	// Troubles has the troubles that have lasted for a few seconds.
@@ -80,7 +82,7 @@ var words cli.ErrorRewriter
 
 func (s *Service) health() Health {
 	state := s.state()
-	h := Health{Status: "ok", Role: "active", Waiting: state.Backlog, Rejected: state.Rejected}
+	h := Health{Status: "ok", Role: "active", Waiting: state.Backlog, Behind: state.Behind, Rejected: state.Rejected}
 	s.mu.Lock()
 	h.Troubles, h.Lost, h.Losses = append([]Trouble{}, s.mu.troubles...), s.mu.lost, append([]Loss{}, s.mu.losses...)
 	s.mu.Unlock()

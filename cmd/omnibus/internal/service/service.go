@@ -28,6 +28,8 @@ type State struct {
 	Standby bool
 	// Backlog is the number of records that wait. It is used while there is no Producer.
 	Backlog int64
+	// Behind is the number of offsets that a copy has yet to read. It is nil while that is unknown, and for other services.
+	Behind *int64
 	// Rejected is the number of records that Kafka has rejected after the service had accepted them.
 	Rejected int64
 	// JournalErr is why the journal accepts no records. DatabaseErr is why the database cannot be queried.

@@ -43,10 +43,10 @@ type creation struct {
 }
 
 // planCreation returns a target that behaves like the source. The brokers have said that they would create it.
-func (c *Copy) planCreation(ctx context.Context) (*creation, error) {
+func (c *topicCopy) planCreation(ctx context.Context) (*creation, error) {
 	if c.sourceSettings.All == nil {
 		return nil, cli.UsageError(fmt.Errorf("the target %s does not exist, and the settings of the source cannot be read: "+
-			"create the target, or allow DescribeConfigs on the source", c.config.Target.Topic))
+			"create the target, or allow DescribeConfigs on the source", c.target))
 	}
 
 	replicas, defaults, err := c.chooseReplicas(ctx)
@@ -63,8 +63,8 @@ func (c *Copy) planCreation(ctx context.Context) (*creation, error) {
 
 	preview, err := c.to.Preview(ctx, plan.spec)
 	if isRejection(err) {
-		return nil, cli.UsageError(fmt.Errorf("the target's cluster rejects the source's settings (%s): %w; create the target with settings of your choice",
-			formatSettings(plan.spec.Settings, ", "), err))
+		return nil, cli.UsageError(fmt.Errorf("the target's cluster rejects the settings of %s (%s): %w; create the target with settings of your choice",
+			c.source, formatSettings(plan.spec.Settings, ", "), err))
 	}
 	if err != nil {
 		return nil, c.targetError(err)
@@ -75,7 +75,7 @@ func (c *Copy) planCreation(ctx context.Context) (*creation, error) {
 
 // chooseReplicas returns the source's replication as far as the cluster allows it, but never less than the cluster's default. It also
 // returns what a topic with that replication and no settings would be.
-func (c *Copy) chooseReplicas(ctx context.Context) (replicas int, defaults fetch.Spec, err error) {
+func (c *topicCopy) chooseReplicas(ctx context.Context) (replicas int, defaults fetch.Spec, err error) {
 	spec := fetch.Spec{Partitions: c.sourceMeta.Partitions(), Replicas: fetch.BrokersDefault}
 	usual, usualErr := c.to.Preview(ctx, spec)
 	if usualErr != nil && !isRejection(usualErr) {
@@ -100,7 +100,7 @@ func isRejection(err error) bool {
 }
 
 // inheritSettings returns the settings for a target that would have these defaults.
-func (c *Copy) inheritSettings(defaults fetch.Spec) *creation {
+func (c *topicCopy) inheritSettings(defaults fetch.Spec) *creation {
 	source := c.sourceSettings
 	settings := maps.Clone(source.Own)
 	maps.DeleteFunc(settings, func(name, _ string) bool {
@@ -118,7 +118,7 @@ func (c *Copy) inheritSettings(defaults fetch.Spec) *creation {
 			require(name, value)
 		}
 	}
-	if c.MessageBytesMax() > numberIn(defaults.Settings, "max.message.bytes") {
+	if c.messageBytesMax() > numberIn(defaults.Settings, "max.message.bytes") {
 		require("max.message.bytes", source.All["max.message.bytes"])
 	}
 	if c.config.IsBackup {
@@ -149,8 +149,8 @@ func (p *creation) keepTimestamps() {
 	}
 }
 
-func (c *Copy) create(ctx context.Context, plan *creation) (err error) {
-	name := c.config.Target.Topic
+func (c *topicCopy) create(ctx context.Context, plan *creation) (err error) {
+	name := c.target
 	if c.config.DryRun {
 		c.config.Inform(fmt.Sprintf("the topic %s would be created with %s", name, plan.describe()))
 		return nil

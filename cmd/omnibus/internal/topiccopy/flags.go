@@ -2,12 +2,14 @@ package topiccopy
 
 import (
 	"errors"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/spf13/pflag"
 
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/admin"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/translate"
 	"github.com/omnibus-kafka/omnibus/internal/timestamp"
@@ -18,6 +20,12 @@ type Flags struct {
 	// Translate holds the flags for schema ids. AddTo does not register them.
 	Translate translate.Options
 
+	// Topics has the patterns of --topics, and Groups the names of --groups.
+	Topics, Groups []string
+	// Verify is --verify.
+	Verify bool
+
+	overwriteGroups   bool
 	since, until      timeFlag
 	orderedTimestamps bool
 	renewTimestamps   bool
@@ -29,6 +37,10 @@ type Flags struct {
 
 // AddTo registers the flags with a command.
 func (f *Flags) AddTo(flags *pflag.FlagSet) {
+	flags.StringSliceVar(&f.Topics, "topics", nil, "copy all topics with these `names`, separated by commas, in which * stands for any text; implies --resume")
+	flags.BoolVar(&f.Verify, "verify", false, "write nothing, and say for each partition whether the target has the source's records")
+	flags.StringSliceVar(&f.Groups, "groups", nil, "after the copy, give the consumer groups with these `names` their positions in the target")
+	flags.BoolVar(&f.overwriteGroups, "overwrite-groups", false, "with --groups: replace the positions that a group has in the target")
 	flags.Var(&f.since, "since", "copy the records whose timestamps are this `time` or later: 2026-11-22T19:00:00Z, a date, milliseconds since 1970, or an age such as 90m or 2d")
 	flags.Var(&f.until, "until", "copy the records whose timestamps are before this `time`")
 	flags.BoolVar(&f.orderedTimestamps, "ordered-timestamps", false, "with --until: end each partition at its first record from that time on, instead of reading it to its end")
@@ -46,6 +58,13 @@ func (f *Flags) Check(flags *pflag.FlagSet, follows bool) error {
 	m.AddIf(isEmptyWindow, "--since is %s, which is not before --until %s", &f.since, &f.until)
 	m.AddIf(follows && f.until.isSet(), "--follow and --until cannot be used together: a followed copy has no end")
 	m.AddIf(f.orderedTimestamps && !f.until.isSet(), "--ordered-timestamps requires --until")
+	m.Add(admin.CheckTopicPatterns(f.Topics))
+	m.AddIf(flags.Changed("topics") && len(f.Topics) == 0, "--topics is empty")
+	m.AddIf(flags.Changed("groups") && (len(f.Groups) == 0 || slices.Contains(f.Groups, "")), "--groups has an empty name")
+	m.AddIf(f.overwriteGroups && len(f.Groups) == 0, "--overwrite-groups requires --groups")
+	m.AddIf(follows && len(f.Groups) > 0, "--groups moves them once the copy has caught up: stop it, and run it once more without --follow")
+	m.AddIf(follows && f.Verify, "--verify reads both sides once: omit --follow")
+	m.AddIf(f.Verify && len(f.Groups) > 0, "--verify writes nothing: move the groups with another run")
 	return m.Err()
 }
 

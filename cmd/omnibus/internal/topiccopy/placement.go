@@ -31,7 +31,7 @@ const (
 )
 
 // firstPlacement returns the placement of a new copy.
-func (c *Copy) firstPlacement() placement {
+func (c *topicCopy) firstPlacement() placement {
 	if c.isTargetMissing() || c.targetMeta.Partitions() == c.sourceMeta.Partitions() {
 		return byNumber
 	}
@@ -39,17 +39,17 @@ func (c *Copy) firstPlacement() placement {
 }
 
 // checkPlacement applies --keep-partition, and returns an error if the placement cannot work.
-func (c *Copy) checkPlacement() error {
+func (c *topicCopy) checkPlacement() error {
 	if c.config.keepPartition {
 		if !c.continues && !c.isTargetMissing() && c.targetMeta.Partitions() < c.sourceMeta.Partitions() {
 			return fmt.Errorf("--keep-partition needs a target with at least the source's %s, and %s has %d",
-				cli.Plural(c.sourceMeta.Partitions(), "partition"), c.config.Target.Topic, c.targetMeta.Partitions())
+				cli.Plural(c.sourceMeta.Partitions(), "partition"), c.target, c.targetMeta.Partitions())
 		}
 		c.state.Placement = kept
 	}
 
 	if c.state.Placement == byKey && !c.config.Partitioner.Hashes {
-		return fmt.Errorf("the topics have different numbers of partitions, so records go by their keys: %w", errNoHash)
+		return fmt.Errorf("%s and its target have different numbers of partitions, so records go by their keys: %w", c.source, errNoHash)
 	}
 	return nil
 }
@@ -57,7 +57,7 @@ func (c *Copy) checkPlacement() error {
 var errNoHash = errors.New("use a partitioner that hashes them, such as the default")
 
 // targetPartitions returns the number of partitions that the target has or will get.
-func (c *Copy) targetPartitions() int32 {
+func (c *topicCopy) targetPartitions() int32 {
 	if c.isTargetMissing() {
 		return int32(c.sourceMeta.Partitions())
 	}
@@ -65,12 +65,12 @@ func (c *Copy) targetPartitions() int32 {
 }
 
 // mustHash reports whether a record goes by its key.
-func (c *Copy) mustHash(isKeyChanged bool) bool {
+func (c *topicCopy) mustHash(isKeyChanged bool) bool {
 	return c.state.Placement == byKey || (c.state.Placement == byNumber && isKeyChanged)
 }
 
 // hash returns the target's partition for a record from a partition of the source. A record without a key follows that partition.
-func (c *Copy) hash(ctx context.Context, from int32, sourceKey, targetKey []byte) (int32, error) {
+func (c *topicCopy) hash(ctx context.Context, from int32, sourceKey, targetKey []byte) (int32, error) {
 	rule := &c.config.Partitioner
 	if sourceKey == nil || !rule.Scheme.UsesKeyHash(sourceKey) {
 		return from % c.targetPartitions(), nil
@@ -94,13 +94,13 @@ func (c *Copy) hash(ctx context.Context, from int32, sourceKey, targetKey []byte
 }
 
 // isHashedTo reports whether the partitioner puts a key into a partition of the source.
-func (c *Copy) isHashedTo(partition int32, key []byte) bool {
+func (c *topicCopy) isHashedTo(partition int32, key []byte) bool {
 	hashed, _ := c.config.Partitioner.Scheme.Partition(key, int32(c.sourceMeta.Partitions()))
 	return hashed == partition
 }
 
 // refreshSource learns of partitions that the source has got.
-func (c *Copy) refreshSource(ctx context.Context) error {
+func (c *topicCopy) refreshSource(ctx context.Context) error {
 	now, err := c.from.Describe(ctx)
 	if err != nil {
 		return c.sourceError(err)
@@ -111,14 +111,14 @@ func (c *Copy) refreshSource(ctx context.Context) error {
 	return nil
 }
 
-func (c *Copy) explainMisplacedKey() error {
+func (c *topicCopy) explainMisplacedKey() error {
 	why := "the translation changes its key"
 	otherwise := "add --keep-partition, after which producers may write a key to a second partition"
 	if c.state.Placement == byKey {
 		why = "the topics have different numbers of partitions"
 		otherwise = fmt.Sprintf("give the target the source's %s, or %s", cli.Plural(c.sourceMeta.Partitions(), "partition"), otherwise)
 	}
-	if c.reader != nil {
+	if c.stream != nil {
 		otherwise += "; " + c.newCopyAdvice()
 	}
 
@@ -129,7 +129,7 @@ func (c *Copy) explainMisplacedKey() error {
 
 // checkTargetPartitions returns an error if records keep their partitions, and the target has fewer than the source. Sending them by
 // their keys from then on would change the order of keys.
-func (c *Copy) checkTargetPartitions(ctx context.Context, needed int) error {
+func (c *topicCopy) checkTargetPartitions(ctx context.Context, needed int) error {
 	if c.state.Placement == byKey || c.isTargetMissing() || c.targetMeta.Partitions() >= needed {
 		return nil
 	}
@@ -147,5 +147,10 @@ func (c *Copy) checkTargetPartitions(ctx context.Context, needed int) error {
 		return err
 	}
 	return c.targetError(fmt.Errorf("it has %s, and the source has got more: add them with omnibus topic alter %s --partitions %d, and run the copy again",
-		cli.Plural(now.Partitions(), "partition"), c.config.Target.Topic, max(needed, c.sourceMeta.Partitions())))
+		cli.Plural(now.Partitions(), "partition"), c.target, max(needed, c.sourceMeta.Partitions())))
+}
+
+// hasHashedKeys reports whether the records of a partition may be spread over the target's.
+func (c *topicCopy) hasHashedKeys() bool {
+	return c.state.Placement == byKey || c.state.Partitioner != ""
 }

@@ -11,16 +11,15 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/translate"
 )
 
-// Plan finds out what is left to copy, checks that the target can take it, and creates a missing target. last is the state of the
-// last run, or nil. The state must be saved before the first record: a later run would find another beginning.
-func (c *Copy) Plan(ctx context.Context, last *State) error {
+// plan finds out what is left to copy, and checks that the target can take it.
+func (c *topicCopy) plan(ctx context.Context) error {
 	if err := c.describeTarget(ctx); err != nil {
 		return err
 	}
 	if err := c.findEnds(ctx); err != nil {
 		return err
 	}
-	if err := c.chooseState(ctx, last); err != nil {
+	if err := c.chooseState(ctx); err != nil {
 		return err
 	}
 	if err := c.checkPlacement(); err != nil {
@@ -32,20 +31,29 @@ func (c *Copy) Plan(ctx context.Context, last *State) error {
 	if err := c.findSpans(ctx); err != nil {
 		return c.sourceError(err)
 	}
-	if err := c.prepareTarget(ctx); err != nil {
-		return err
-	}
 
-	c.state.Target = c.targetMeta.Identity
 	c.tombstones = c.newTombstoneWatch()
-	c.startReading()
-	return nil
+	return c.checkTarget(ctx)
 }
 
-// State returns how far the copy has got. Next and Skip change it.
-func (c *Copy) State() *State { return c.state }
+// loadState returns the state of the last run, or nil.
+func (c *topicCopy) loadState() (*State, error) {
+	if c.config.LoadState == nil {
+		return nil, nil
+	}
+	last, err := c.config.LoadState(c.stateName)
+	if err != nil {
+		return nil, cli.Fatal(fmt.Errorf("%s: %w", c.config.StateDir, err))
+	}
 
-func (c *Copy) findEnds(ctx context.Context) (err error) {
+	if last != nil && (last.Source.Name != c.source || last.Target.Name != c.target) {
+		return nil, cli.UsageError(fmt.Errorf("%s belongs to the copy from %s to %s: choose another folder with --resume=DIR",
+			c.config.StateDir, last.Source.Name, last.Target.Name))
+	}
+	return last, nil
+}
+
+func (c *topicCopy) findEnds(ctx context.Context) (err error) {
 	c.endsAt = time.Now()
 	if c.ends, err = c.from.Ends(ctx, c.sourceMeta.Partitions()); err != nil {
 		return c.sourceError(err)
@@ -54,7 +62,17 @@ func (c *Copy) findEnds(ctx context.Context) (err error) {
 }
 
 // chooseState sets the state and the window.
-func (c *Copy) chooseState(ctx context.Context, last *State) (err error) {
+func (c *topicCopy) chooseState(ctx context.Context) error {
+	last, err := c.loadState()
+	if err != nil {
+		return err
+	}
+
+	if c.config.DryRun { // it reads all records, wherever the copy is
+		c.hasBegunForDryRun = last != nil
+		last = nil
+	}
+
 	c.continues = last != nil
 	if c.continues {
 		c.state, err = c.continueState(ctx, last)
@@ -77,7 +95,7 @@ func (c *Copy) chooseState(ctx context.Context, last *State) (err error) {
 }
 
 // newState returns the state of a copy that begins at a time, or else at the source's first records.
-func (c *Copy) newState(ctx context.Context, since timeFlag) (*State, error) {
+func (c *topicCopy) newState(ctx context.Context, since timeFlag) (*State, error) {
 	var starts []int64
 	var err error
 	if since.at.IsZero() {
@@ -98,23 +116,18 @@ func (c *Copy) newState(ctx context.Context, since timeFlag) (*State, error) {
 }
 
 // continueState returns the state with which a run continues after the last one.
-func (c *Copy) continueState(ctx context.Context, last *State) (*State, error) {
-	source, target := c.config.Source.Topic, c.config.Target.Topic
-	if last.Source.Name != source || last.Target.Name != target {
-		return nil, cli.UsageError(fmt.Errorf("%s belongs to the copy from %s to %s: choose another folder with --resume=DIR",
-			c.config.StateDir, last.Source.Name, last.Target.Name))
-	}
+func (c *topicCopy) continueState(ctx context.Context, last *State) (*State, error) {
 	if err := c.checkFlagsContinue(last); err != nil {
 		return nil, c.cannotContinue(err)
 	}
 
 	if c.isTargetMissing() || !c.targetMeta.Is(last.Target) {
-		if err := c.resolveDoubt("target "+target, errors.New("it was deleted or recreated, or is on another cluster"), replacedTargetRemedy); err != nil {
+		if err := c.resolveDoubt("target "+c.target, errors.New("it was deleted or recreated, or is on another cluster"), replacedTargetRemedy); err != nil {
 			return nil, c.targetError(err)
 		}
 	}
 	if !c.sourceMeta.Is(last.Source) {
-		if err := c.resolveDoubt("source "+source, fetch.ErrReplaced, replacedSourceRemedy); err != nil {
+		if err := c.resolveDoubt("source "+c.source, fetch.ErrReplaced, replacedSourceRemedy); err != nil {
 			return nil, c.sourceError(err)
 		}
 		return c.newState(ctx, last.Since)
@@ -126,13 +139,13 @@ func (c *Copy) continueState(ctx context.Context, last *State) (*State, error) {
 	return last, nil
 }
 
-func (c *Copy) cannotContinue(why error) error {
-	return cli.UsageError(fmt.Errorf("this run cannot continue the copy in %s: %w", c.config.StateDir, why))
+func (c *topicCopy) cannotContinue(why error) error {
+	return cli.UsageError(fmt.Errorf("this run cannot continue the copy of %s in %s: %w", c.source, c.config.StateDir, why))
 }
 
 // checkFlagsContinue returns an error if the flags contradict the last run. A flag may change what the records become, as the copy's own
 // messages advise, but the omission of a flag or a variable must not. And no flag may move a key.
-func (c *Copy) checkFlagsContinue(last *State) error {
+func (c *topicCopy) checkFlagsContinue(last *State) error {
 	flags := &c.config.Flags
 	changesPartitioner := last.Partitioner != "" && last.Partitioner != c.config.Partitioner.Name
 	movesHashedKeys := flags.keepPartition && last.Partitioner != ""
@@ -155,7 +168,7 @@ func (c *Copy) checkFlagsContinue(last *State) error {
 }
 
 // translation returns the value of --translate if the sides have different registries, and else "".
-func (c *Copy) translation() string {
+func (c *topicCopy) translation() string {
 	if !c.translator.HasOtherRegistry() {
 		return ""
 	}
@@ -163,22 +176,27 @@ func (c *Copy) translation() string {
 }
 
 // growPositions adds the partitions that the source has got since the copy began. All of their records are new.
-func (c *Copy) growPositions(partitions int) error {
-	if c.savesState() && partitions > storedPartitionsMax {
-		return fmt.Errorf("the source has %d partitions, and --resume can store the positions of at most %d", partitions, storedPartitionsMax)
+func (c *topicCopy) growPositions(partitions int) error {
+	if c.config.savesState() && partitions > storedPartitionsMax {
+		return fmt.Errorf("the source %s has %d partitions, and --resume can store the positions of at most %d", c.source, partitions, storedPartitionsMax)
 	}
 
 	for len(c.state.Positions) < partitions {
 		c.state.Positions = append(c.state.Positions, fetch.Position{Epoch: fetch.NoEpoch})
 	}
 	for len(c.isHeld) < partitions {
+		tag, err := c.job.slots.add(c.source, len(c.tags))
+		if err != nil {
+			return err
+		}
+		c.tags = append(c.tags, tag)
 		c.isHeld = append(c.isHeld, false)
 	}
 	return nil
 }
 
 // findSpans sets the spans from the positions to the source's current ends.
-func (c *Copy) findSpans(ctx context.Context) (err error) {
+func (c *topicCopy) findSpans(ctx context.Context) (err error) {
 	if err := c.rewindTruncated(ctx); err != nil {
 		return err
 	}
@@ -192,16 +210,15 @@ func (c *Copy) findSpans(ctx context.Context) (err error) {
 	for i, end := range c.ends {
 		span := fetch.Span{From: c.state.Positions[i], End: min(end, limits[i])}
 		c.spans = append(c.spans, span)
-		c.total.Add(max(span.End-span.From.Offset, 0))
-	}
-	if c.total.Load() > 0 {
-		c.state.IsAtEnd = false
+		if span.End > span.From.Offset {
+			c.state.IsAtEnd = false
+		}
 	}
 	return nil
 }
 
 // rewindTruncated handles the partitions that end before their positions.
-func (c *Copy) rewindTruncated(ctx context.Context) (err error) {
+func (c *topicCopy) rewindTruncated(ctx context.Context) (err error) {
 	var starts []int64
 	for i, end := range c.ends {
 		position := &c.state.Positions[i]
@@ -221,7 +238,7 @@ func (c *Copy) rewindTruncated(ctx context.Context) (err error) {
 	return nil
 }
 
-func (c *Copy) resolveTruncation(truncated *fetch.TruncatedError) error {
+func (c *topicCopy) resolveTruncation(truncated *fetch.TruncatedError) error {
 	remedy := fmt.Sprintf("reads it again from offset %d, which may duplicate records", truncated.From)
-	return c.resolveDoubt("source "+c.config.Source.Topic, truncated, remedy)
+	return c.resolveDoubt("source "+c.source, truncated, remedy)
 }

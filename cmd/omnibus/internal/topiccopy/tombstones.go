@@ -30,10 +30,10 @@ type tombstoneWatch struct {
 	isAccepted bool
 }
 
-func (c *Copy) newTombstoneWatch() tombstoneWatch {
+func (c *topicCopy) newTombstoneWatch() tombstoneWatch {
 	settings := c.sourceSettings.All
 	policy, isKnown := settings["cleanup.policy"]
-	w := tombstoneWatch{isOn: c.savesState() && (!isKnown || strings.Contains(policy, "compact")), life: defaultTombstoneLife}
+	w := tombstoneWatch{isOn: c.config.savesState() && (!isKnown || strings.Contains(policy, "compact")), life: defaultTombstoneLife}
 
 	if _, isKnown := settings["delete.retention.ms"]; isKnown {
 		const century = 100 * 365 * defaultTombstoneLife // more would overflow
@@ -44,7 +44,7 @@ func (c *Copy) newTombstoneWatch() tombstoneWatch {
 }
 
 // checkGap returns an error if a piece with a gap is in doubt.
-func (c *Copy) checkGap(piece *fetch.Piece) error {
+func (c *topicCopy) checkGap(piece *fetch.Piece) error {
 	w := &c.tombstones
 	behind := time.Since(c.state.CaughtUpAt)
 	mayHaveMissed := w.wasPausedTooLong || behind > max(w.life, toleratedLag)
@@ -54,7 +54,7 @@ func (c *Copy) checkGap(piece *fetch.Piece) error {
 
 	doubt := fmt.Errorf("partition %d was compacted from offset %d on, and tombstones may be gone: the copy last caught up %s ago, "+
 		"and they stay for %s (delete.retention.ms)", piece.Partition, piece.From, cli.FormatDuration(behind.Round(time.Second)), cli.FormatDuration(w.life))
-	if err := c.resolveDoubt("source "+c.config.Source.Topic, doubt, "continues, and the target may keep keys that were deleted"); err != nil {
+	if err := c.resolveDoubt("source "+c.source, doubt, "continues, and the target may keep keys that were deleted"); err != nil {
 		return c.sourceError(err)
 	}
 	w.isAccepted = true
@@ -62,7 +62,7 @@ func (c *Copy) checkGap(piece *fetch.Piece) error {
 }
 
 // markCaughtUp is called when the positions have passed all records that the source had at a time.
-func (c *Copy) markCaughtUp(at time.Time) {
+func (c *topicCopy) markCaughtUp(at time.Time) {
 	w := &c.tombstones
 	if !w.isOn || !at.After(c.state.CaughtUpAt) || slices.Contains(c.isHeld, true) {
 		return
@@ -73,9 +73,13 @@ func (c *Copy) markCaughtUp(at time.Time) {
 }
 
 // trackCatchingUp follows the reader's progress in steps, because each of them has to be saved, even without a record.
-func (c *Copy) trackCatchingUp() {
+func (c *topicCopy) trackCatchingUp() {
 	w := &c.tombstones
-	at := c.reader.CaughtUpAt()
+	if !w.isOn || c.isDropped {
+		return
+	}
+
+	at := c.stream.CaughtUpAt()
 	step := max(w.life/caughtUpSteps, time.Second)
 	if w.wasPausedTooLong || at.Sub(c.state.CaughtUpAt) >= step {
 		c.markCaughtUp(at)

@@ -16,7 +16,7 @@ func (w *window) has(t time.Time) bool { return !w.beginsAfter(t) && !w.endsBefo
 
 // chooseUntil returns the end of this run's window. A later run may move it, unless a position has passed a record that is then in the
 // window. That record could only follow later ones of its key.
-func (c *Copy) chooseUntil() (timeFlag, error) {
+func (c *topicCopy) chooseUntil() (timeFlag, error) {
 	asked, passed := c.config.until, c.state.PassedUntil
 	if !passed.isSet() || (asked.isSet() && !asked.at.After(passed.at)) {
 		return asked, nil
@@ -31,10 +31,10 @@ func (c *Copy) chooseUntil() (timeFlag, error) {
 }
 
 // hold keeps a partition's position at a record after the window, so that a later run can copy it.
-func (c *Copy) hold(partition int32) { c.isHeld[partition] = true }
+func (c *topicCopy) hold(partition int32) { c.isHeld[partition] = true }
 
 // release lets the position move again, because a record of the window has followed.
-func (c *Copy) release(partition int32) {
+func (c *topicCopy) release(partition int32) {
 	if c.isHeld[partition] {
 		c.isHeld[partition] = false
 		c.state.PassedUntil = c.window.until

@@ -41,7 +41,12 @@ func (t *Translator) Registered() []string {
 		return nil
 	}
 
-	var subjects []string
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.addedSubjects()
+}
+
+func (t *Translator) addedSubjects() (subjects []string) {
 	for _, added := range t.added {
 		subjects = append(subjects, added.subject)
 	}
@@ -209,7 +214,7 @@ func (t *Translator) register(ctx context.Context, wanted transfer, s *registry.
 // checkCompatible asks whether the target would accept a schema. The registry cannot tell if the schema follows or refers to
 // one that the dry run has not registered.
 func (t *Translator) checkCompatible(ctx context.Context, subject string, s *registry.Schema) error {
-	followsNew := slices.Contains(t.Registered(), subject)
+	followsNew := slices.Contains(t.addedSubjects(), subject)
 	refersToNew := slices.ContainsFunc(s.References, func(r registry.Reference) bool { return r.Schema.ID == unregisteredID })
 	if followsNew || refersToNew {
 		return nil

@@ -22,6 +22,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/schema"
@@ -46,7 +47,13 @@ type Translator struct {
 	source, target Side
 	options        Options
 	known          map[schemaID]*translation // nil for bytes that are no id
-	added          []addedSchema
+	*family
+}
+
+// family is what the translators of several topics share. One of them at a time asks the registries, because subjects may be shared.
+type family struct {
+	mu    sync.Mutex
+	added []addedSchema
 }
 
 // translation is what replaces an id.
@@ -74,7 +81,20 @@ func New(source, target Side, o Options) (*Translator, error) {
 	case hasBoth && source.Registry.IsSame(target.Registry) && !o.Register:
 		return nil, nil
 	}
-	return &Translator{source: source, target: target, options: o, known: make(map[schemaID]*translation)}, nil
+	return &Translator{source: source, target: target, options: o, known: make(map[schemaID]*translation), family: new(family)}, nil
+}
+
+// For returns a translator for other topics with the same registries. The two may be used concurrently.
+func (t *Translator) For(source, target string) *Translator {
+	if t == nil {
+		return nil
+	}
+
+	other := *t
+	other.source.Topic = source
+	other.target.Topic = target
+	other.known = make(map[schemaID]*translation)
+	return &other
 }
 
 // HasOtherRegistry reports whether a side names a registry that the other does not.
@@ -199,6 +219,9 @@ func (t *Translator) resolve(ctx context.Context, id schemaID, data []byte) (*tr
 	if t.target.Registry == nil {
 		return nil, missingRegistryError(id, "target", "--registry")
 	}
+
+	t.mu.Lock()
+	defer t.mu.Unlock()
 
 	planned, err := t.chooseSubject(ctx, id, from, data)
 	if err != nil {
