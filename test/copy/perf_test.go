@@ -25,10 +25,23 @@ const (
 	runTimeMax   = 15 * time.Minute
 )
 
-// workload is a topic of the source.
+// workload is a topic of the source, or several that begin with its name.
 type workload struct {
 	topic                           string
+	topics                          int // 0 for one
 	records, valueBytes, partitions int
+}
+
+func (w workload) names() []string {
+	if w.topics == 0 {
+		return []string{w.topic}
+	}
+
+	names := make([]string, w.topics)
+	for i := range names {
+		names[i] = fmt.Sprint(w.topic, i)
+	}
+	return names
 }
 
 // workloads has OMNIBUS_TEST_RECORDS records of 200 B, and twice their bytes in records of 10 KiB.
@@ -129,11 +142,15 @@ func TestPerfMemoryWithManyPartitions(t *testing.T) {
 	}
 }
 
-// fill writes keyed records without compression. They are text without line breaks, which kcat's pipe needs.
 func (b *bench) fill(t *testing.T, w workload) {
 	b.source.CreateTopic(w.topic, w.partitions, nil)
 	t.Cleanup(func() { b.source.DeleteTopic(w.topic) })
-	client, err := kgo.NewClient(kgo.SeedBrokers(b.source.Brokers()...), kgo.DefaultProduceTopic(w.topic), kgo.ProducerBatchCompression(kgo.NoCompression()))
+	b.write(t, w)
+}
+
+// write writes keyed records without compression. They are text without line breaks, which kcat's pipe needs.
+func (b *bench) write(t *testing.T, w workload) {
+	client, err := kgo.NewClient(kgo.SeedBrokers(b.source.Brokers()...), kgo.MaxBufferedRecords(200_000), kgo.ProducerBatchCompression(kgo.NoCompression()))
 	must(t, err)
 	defer client.Close()
 
@@ -141,10 +158,12 @@ func (b *bench) fill(t *testing.T, w workload) {
 	rand.NewChaCha8([32]byte{}).Read(noise)
 	text := base64.StdEncoding.AppendEncode(nil, noise)
 
+	topics := w.names()
 	sent := kgo.AbortingFirstErrPromise(client)
 	for i := range w.records {
 		at := i * w.valueBytes % (len(text) - w.valueBytes)
-		client.Produce(t.Context(), &kgo.Record{Key: fmt.Appendf(nil, "key-%d", i%100_000), Value: text[at : at+w.valueBytes]}, sent.Promise())
+		record := &kgo.Record{Topic: topics[i%len(topics)], Key: fmt.Appendf(nil, "key-%d", i%100_000), Value: text[at : at+w.valueBytes]}
+		client.Produce(t.Context(), record, sent.Promise())
 	}
 	must(t, sent.Err())
 }

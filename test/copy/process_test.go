@@ -64,9 +64,9 @@ func startCluster(t *testing.T, nodes int, opts ...kafkatest.KafkaOption) cluste
 
 func (c cluster) addresses() string { return strings.Join(c.Brokers(), ",") }
 
-// size returns the sum of a topic's end offsets, or false if some partition cannot tell its own.
-func (c cluster) size(ctx context.Context, topic string) (int, bool) {
-	return sumOffsets(c.admin.ListEndOffsets(ctx, topic))
+// size returns the sum of the topics' end offsets, or false if some partition cannot tell its own.
+func (c cluster) size(ctx context.Context, topics ...string) (int, bool) {
+	return sumOffsets(c.admin.ListEndOffsets(ctx, topics...))
 }
 
 func sumOffsets(offsets kadm.ListedOffsets, err error) (sum int, ok bool) {

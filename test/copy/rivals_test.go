@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -42,7 +43,7 @@ func mirrorMakerClasses(t *testing.T) string {
 	return filepath.Join(dir, "*")
 }
 
-// mirrorMakerProperties copies one topic and nothing else, with larger batches than the defaults. The source's alias names the
+// mirrorMakerProperties copies the given topics and nothing else, with larger batches than the defaults. The source's alias names the
 // internal topics, so a new one starts from the beginning.
 const mirrorMakerProperties = `clusters = %[1]s, target
 %[1]s.bootstrap.servers = %[2]s
@@ -75,7 +76,8 @@ listeners = http://%s
 // mirrorMaker measures after the first fifth of the records, so that its start and most of the JVM's compiling do not count.
 func (b *bench) mirrorMaker(t *testing.T, w workload, classes string, isExactlyOnce bool) cost {
 	alias := fmt.Sprint("source", time.Now().UnixMilli())
-	properties := fmt.Sprintf(mirrorMakerProperties, alias, b.source.addresses(), b.target.addresses(), w.topic)
+	properties := fmt.Sprintf(mirrorMakerProperties, alias, b.source.addresses(), b.target.addresses(), strings.Join(w.names(), ","))
+	before, _ := b.target.size(t.Context(), w.names()...)
 	if isExactlyOnce {
 		properties += fmt.Sprintf(exactlyOnceProperties, testutil.FreeAddr(t))
 	}
@@ -87,11 +89,11 @@ func (b *bench) mirrorMaker(t *testing.T, w workload, classes string, isExactlyO
 		"-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", classes, "org.apache.kafka.connect.mirror.MirrorMaker", file, "--clusters", "target"))
 	defer p.kill()
 
-	warm := b.waitForSize(t, p, w.topic, w.records/5)
+	warm := b.waitForSize(t, p, w, before+w.records/5)
 	began := time.Now()
 	cpuBefore := p.cpuTime(t)
 
-	records := b.waitForSize(t, p, w.topic, w.records) - warm
+	records := b.waitForSize(t, p, w, before+w.records) - warm
 	if records == 0 {
 		t.Fatal("MirrorMaker was done before it was warm: raise OMNIBUS_TEST_RECORDS")
 	}
@@ -102,10 +104,10 @@ func (b *bench) mirrorMaker(t *testing.T, w workload, classes string, isExactlyO
 	}
 }
 
-// waitForSize returns the size of the target's topic, once that is at least want.
-func (b *bench) waitForSize(t *testing.T, p *process, topic string, want int) int {
+// waitForSize returns the size of the target's topics, once that is at least want.
+func (b *bench) waitForSize(t *testing.T, p *process, w workload, want int) int {
 	for began := time.Now(); time.Since(began) < runTimeMax && !p.hasExited(); time.Sleep(pollInterval) {
-		if size, _ := b.target.size(t.Context(), topic); size >= want {
+		if size, _ := b.target.size(t.Context(), w.names()...); size >= want {
 			return size
 		}
 	}

@@ -21,20 +21,27 @@ const (
 	keys             = 10_000
 )
 
-// sourceTopic writes keyed records. The first header of each has a number of its own.
-type sourceTopic struct {
+// recordWriter writes keyed records. The first header of each has a number of its own.
+type recordWriter struct {
 	t       *testing.T
 	cluster cluster
-	name    string
+	topics  []string
 	random  *rand.Rand
-	written uint64 // including aborted records, and those that compaction has removed
+	adjust  func(*kgo.Record) // may be nil
+	written uint64            // including aborted records, and those that compaction has removed
+}
+
+// sourceTopic is the source of a copy of one topic.
+type sourceTopic struct {
+	*recordWriter
+	name string
 }
 
 // newSourceTopic creates a topic that begins with gaps from compaction. It is compacted no further: that would change what the
 // copy must have, and in the target it would hide duplicates.
 func newSourceTopic(t *testing.T, c cluster, name string, random *rand.Rand) *sourceTopic {
 	c.CreateTopic(name, sourcePartitions, map[string]string{"cleanup.policy": "compact", "segment.ms": "100", "min.cleanable.dirty.ratio": "0"})
-	s := &sourceTopic{t: t, cluster: c, name: name, random: random}
+	s := &sourceTopic{recordWriter: &recordWriter{t: t, cluster: c, topics: []string{name}, random: random}, name: name}
 
 	s.add(3 * keys)
 	testutil.Eventually(t, "compaction has removed a third of the records", func() bool {
@@ -53,7 +60,7 @@ func newSourceTopic(t *testing.T, c cluster, name string, random *rand.Rand) *so
 
 // add commits records. Two producers write at the same time, and take turns to abort. So the batches of aborted transactions
 // lie between the others, and partitions end with offsets that no consumer gets.
-func (s *sourceTopic) add(records int) {
+func (s *recordWriter) add(records int) {
 	a, b := s.newProducer("a"), s.newProducer("b")
 	defer a.Close()
 	defer b.Close()
@@ -63,12 +70,11 @@ func (s *sourceTopic) add(records int) {
 	testutil.Eventually(s.t, "all transactions have ended", s.isStable)
 }
 
-func (s *sourceTopic) newProducer(name string) *kgo.Client {
+func (s *recordWriter) newProducer(name string) *kgo.Client {
 	codecs := []kgo.CompressionCodec{kgo.NoCompression(), kgo.SnappyCompression(), kgo.Lz4Compression(), kgo.ZstdCompression()}
 	client, err := kgo.NewClient(
 		kgo.SeedBrokers(s.cluster.Brokers()...),
-		kgo.DefaultProduceTopic(s.name),
-		kgo.TransactionalID(s.name+"-"+name),
+		kgo.TransactionalID(s.topics[0]+"-"+name),
 		kgo.ProducerBatchCompression(codecs[s.random.IntN(len(codecs))]),
 		kgo.TransactionTimeout(testutil.Timeout),
 		kgo.RetryTimeout(testutil.Timeout),
@@ -77,7 +83,7 @@ func (s *sourceTopic) newProducer(name string) *kgo.Client {
 	return client
 }
 
-func (s *sourceTopic) transact(committing, aborting *kgo.Client, records int) {
+func (s *recordWriter) transact(committing, aborting *kgo.Client, records int) {
 	must(s.t, committing.BeginTransaction())
 	must(s.t, aborting.BeginTransaction())
 
@@ -90,7 +96,7 @@ func (s *sourceTopic) transact(committing, aborting *kgo.Client, records int) {
 	must(s.t, aborting.EndTransaction(s.t.Context(), kgo.TryAbort))
 }
 
-func (s *sourceTopic) send(client *kgo.Client, n int) {
+func (s *recordWriter) send(client *kgo.Client, n int) {
 	records := make([]*kgo.Record, n)
 	for i := range records {
 		records[i] = s.next()
@@ -98,14 +104,15 @@ func (s *sourceTopic) send(client *kgo.Client, n int) {
 	must(s.t, client.ProduceSync(s.t.Context(), records...).FirstErr())
 }
 
-func (s *sourceTopic) isStable() bool {
-	end, hasEnd := s.cluster.size(s.t.Context(), s.name)
-	stable, hasStable := sumOffsets(s.cluster.admin.ListCommittedOffsets(s.t.Context(), s.name))
+func (s *recordWriter) isStable() bool {
+	end, hasEnd := s.cluster.size(s.t.Context(), s.topics...)
+	stable, hasStable := sumOffsets(s.cluster.admin.ListCommittedOffsets(s.t.Context(), s.topics...))
 	return hasEnd && hasStable && stable == end
 }
 
-func (s *sourceTopic) next() *kgo.Record {
+func (s *recordWriter) next() *kgo.Record {
 	r := &kgo.Record{
+		Topic:     s.topics[s.random.IntN(len(s.topics))],
 		Key:       fmt.Appendf(nil, "key-%d", s.random.IntN(keys)),
 		Value:     fmt.Appendf(nil, "%0*d", s.random.IntN(200), s.written),
 		Headers:   []kgo.RecordHeader{{Key: "number", Value: binary.BigEndian.AppendUint64(nil, s.written)}},
@@ -122,6 +129,10 @@ func (s *sourceTopic) next() *kgo.Record {
 		r.Headers = append(r.Headers, kgo.RecordHeader{Key: "twice"}, kgo.RecordHeader{Key: "twice", Value: []byte{}})
 	case 3:
 		r.Timestamp = r.Timestamp.Add(-time.Hour)
+	}
+
+	if s.adjust != nil {
+		s.adjust(r)
 	}
 	return r
 }

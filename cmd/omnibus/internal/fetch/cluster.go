@@ -38,6 +38,8 @@ type Cluster struct {
 	Patience time.Duration
 	// Notify is called once for each trouble that lasts. topic is empty if the request is not about one. It may be nil.
 	Notify func(topic string, err error)
+	// Operation is the permission that an error asks for if a topic may not be described, which both Read and Write include.
+	Operation string
 
 	client       *kgo.Client
 	admin        *admin.Client
@@ -55,7 +57,7 @@ func Open(config omnibus.Config, more ...kgo.Opt) (*Cluster, error) {
 		return nil, err
 	}
 
-	c := &Cluster{principal: admin.Principal(config)}
+	c := &Cluster{Operation: broker.OperationRead, principal: admin.Principal(config)}
 	options = append(options,
 		kgo.ClientID(admin.EffectiveSettings(config)["client.id"]),
 		kgo.RequestTimeoutOverhead(requestTimeout),
@@ -174,7 +176,7 @@ func (t *Topic) describeFrom(m Metadata, topic *kmsg.MetadataResponseTopic) desc
 	case errors.Is(err, kerr.UnknownTopicOrPartition):
 		return description{Metadata: m, err: ErrMissing}
 	case err != nil:
-		return description{err: t.explain(err, broker.OperationDescribe)}
+		return description{err: t.explain(err, t.cluster.Operation)}
 	case len(topic.Partitions) == 0:
 		return description{err: kerr.LeaderNotAvailable}
 	}

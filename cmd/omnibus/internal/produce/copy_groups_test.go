@@ -139,11 +139,11 @@ func TestCopyGroups_MovedKeysHaveAPositionOnlyAtTheirEnd(t *testing.T) {
 
 func TestCopyGroups_SaysIfCompactionHasLeftOtherRecords(t *testing.T) {
 	p := newCopyPair(t, 1, map[string]string{"cleanup.policy": "compact"})
+	flags := []string{p.resume(), "--groups", "g"}
 	for _, pair := range []string{"a1", "b1", "c1", "c2", "d1"} {
 		p.write(&kgo.Record{Key: []byte(pair[:1]), Value: []byte(pair)})
+		p.copy(cli.ExitOK, flags[:1]) // the last batch is never compacted
 	}
-	flags := []string{p.resume(), "--groups", "g"}
-	p.copy(cli.ExitOK, flags[:1])
 	commit(t, p.from, 1)
 
 	p.from.Kfake().Compact()

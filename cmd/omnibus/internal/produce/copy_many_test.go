@@ -160,7 +160,9 @@ func TestCopyFollow_TellsHowFarItIsBehind(t *testing.T) {
 			return health
 		}
 		defer response.Body.Close()
-		must(t, json.NewDecoder(response.Body).Decode(&health))
+		if response.StatusCode == http.StatusOK {
+			must(t, json.NewDecoder(response.Body).Decode(&health))
+		}
 		return health
 	}
 

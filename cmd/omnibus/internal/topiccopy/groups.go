@@ -152,10 +152,18 @@ func (j *Job) translateOffsets(ctx context.Context, source kadm.Offsets, result 
 	})
 
 	if len(failures) > 0 {
-		topics := slices.Sorted(maps.Keys(failures))
-		return nil, fmt.Errorf("no exact position was found in %s: %w", strings.Join(topics, ", "), failures[topics[0]])
+		return nil, firstAndOthers(failures)
 	}
 	return moved, nil
+}
+
+// firstAndOthers returns the error of the first topic, and names the others.
+func firstAndOthers(byTopic map[string]error) error {
+	topics := slices.Sorted(maps.Keys(byTopic))
+	if len(topics) == 1 {
+		return byTopic[topics[0]]
+	}
+	return fmt.Errorf("%w (it has no exact position in %s either)", byTopic[topics[0]], strings.Join(topics[1:], ", "))
 }
 
 // isFinished reports whether this run has copied the topic to its end.

@@ -18,6 +18,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/fetch"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/translate"
+	"github.com/omnibus-kafka/omnibus/internal/broker"
 )
 
 // plannedAtOnce is the number of topics whose requests may be under way at once. Each takes about ten round trips.
@@ -63,6 +64,7 @@ func Open(config Config) (_ *Job, err error) {
 		j.from.Close()
 		return nil, err
 	}
+	j.to.Operation = broker.OperationWrite
 	return j, nil
 }
 
