@@ -116,7 +116,7 @@ func TestCopyGroups_CommitsNothingIfTheTargetHasOtherRecords(t *testing.T) {
 			commit(t, p.from, position)
 
 			must(t, clientOf(t, p.to).ProduceSync(t.Context(), recordsOf(0, "of a producer that has switched")...).FirstErr())
-			p.copy(cli.ExitFatal, []string{p.resume(), "--groups", "g"}, "no exact position was found in t", "does not end on the records")
+			p.copy(cli.ExitFatal, []string{p.resume(), "--groups", "g"}, "t, partition 0: the target does not end on", "does not end on the records")
 			p.wantGroupNotMoved()
 		})
 	}
