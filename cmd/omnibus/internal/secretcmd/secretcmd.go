@@ -25,9 +25,12 @@ const (
 	runTimeout = 30 * time.Second
 	// pipeWait is how long the output is read after the program's end. An agent that it has started may keep the pipe open.
 	pipeWait = time.Second
-	// outputBytesMax is the limit of each output stream. A token with many claims has a few KiB.
+	// outputBytesMax is the limit of the standard output. A token with many claims has a few KiB.
 	outputBytesMax = 64 << 10
 )
+
+// runByHand takes the place of the program's standard error, to which a script with set -x prints its secret.
+const runByHand = "run it by hand to see its messages, which are not shown here because they may have secrets"
 
 // ErrStopped means that a program did not end in time. The next run may.
 var ErrStopped = errors.New("the program was stopped")
@@ -56,11 +59,10 @@ func run(ctx context.Context, command string) (string, error) {
 func Output(ctx context.Context, command string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, runTimeout)
 	defer cancel()
-	var stdout, stderr boundedText
+	var stdout boundedText
 	cmd := shellCommand(ctx, command)
 	cmd.Env = slices.DeleteFunc(os.Environ(), isOwnSecret)
 	cmd.Stdout = &stdout
-	cmd.Stderr = &stderr
 	cmd.WaitDelay = pipeWait
 
 	began := time.Now()
@@ -72,29 +74,13 @@ func Output(ctx context.Context, command string) (string, error) {
 	case !succeeded && ctx.Err() != nil:
 		return "", fmt.Errorf("%w after %v: it must end sooner, and cannot ask for input", ErrStopped, time.Since(began).Round(time.Second))
 	case !succeeded:
-		return "", programError{fmt.Errorf("the program failed (%w)%s", err, lastWords(stderr.text.String(), secret))}
+		return "", programError{fmt.Errorf("the program failed (%w): %s", err, runByHand)}
 	case stdout.overflowed:
 		return "", programError{fmt.Errorf("the program printed more than %d bytes: want only the secret", outputBytesMax)}
 	case secret == "":
-		return "", programError{fmt.Errorf("the program printed no secret%s", lastWords(stderr.text.String(), secret))}
+		return "", programError{errors.New("the program printed no secret: " + runByHand)}
 	}
 	return secret, nil
-}
-
-// lastWords returns the end of an error message with the last line of a program's standard error, or "" if it has none. Whatever is
-// also in the standard output is hidden.
-func lastWords(stderr, stdout string) string {
-	for line := range strings.Lines(stdout) {
-		if line = strings.TrimSpace(line); line != "" {
-			stderr = strings.ReplaceAll(stderr, line, "[hidden]")
-		}
-	}
-
-	stderr = strings.TrimSpace(stderr)
-	if stderr == "" {
-		return ""
-	}
-	return fmt.Sprintf(": %.300q", stderr[strings.LastIndexByte(stderr, '\n')+1:])
 }
 
 // programError is a failure that the next run would have too.

@@ -29,12 +29,13 @@ func TestTheSecretIsTheLineThatIsPrinted(t *testing.T) {
 
 func TestAFailureIsExplainedWithoutSecrets(t *testing.T) {
 	for command, want := range map[string]string{
-		`echo first >&2; echo log in again >&2; exit 7 # canary`: `--flag: the program failed (exit status 7): "log in again"`,
-		`echo canary; echo got canary >&2; false`:                `"got [hidden]"`,
-		`no-such-program --token canary`:                         "not found",
-		`true`:                                                   "printed no secret",
-		`echo canary; echo canary`:                               "several lines",
-		`yes canary | head -c 100000`:                            "more than 65536 bytes",
+		`exit 7 # canary`:                          "--flag: the program failed (exit status 7): run it by hand",
+		`set -x; token=canary; test "$token" = ""`: "the program failed",
+		`echo canary >&2`:                          "printed no secret",
+		`no-such-program --token canary`:           "exit status 127",
+		`true`:                                     "printed no secret",
+		`echo canary; echo canary`:                 "several lines",
+		`yes canary | head -c 100000`:              "more than 65536 bytes",
 	} {
 		_, err := New("--flag", command).Get(t.Context())
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "canary") || !broker.IsPermanent(err) {
