@@ -33,6 +33,16 @@ func (c *Config) mayAdd(flag string) bool {
 	return false
 }
 
+// mayAddForFirstColumn reports whether a flag is one that a row asks for if an unnamed first column has stopped counting there.
+func (s *bookmarkState) mayAddForFirstColumn(c *Config, flag string) bool {
+	renames := c.Input.CSVHeader && (flag == "--csv-header" || flag == "--columns")
+	isAdvised := renames || flag == "--json-columns"
+	return isAdvised && slices.ContainsFunc(s.Table.Rows, func(r row) bool {
+		preamble := r.Progress.Preamble.Table
+		return r.Stopped && preamble != nil && preamble.FirstColumn != nil && !preamble.FirstColumn.IsIndex
+	})
+}
+
 // checkSameJob returns an error if the topic or the options differ from those that the job was begun with.
 func (s *bookmarkState) checkSameJob(c *BookmarkConfig) error {
 	if s.Topic != c.Topic {
@@ -46,10 +56,11 @@ func (s *bookmarkState) checkSameJob(c *BookmarkConfig) error {
 		now := c.Options[name]
 		staysAsBegun := name == PartitionerClass || name == CRLFEndsLines || name == RawKeepsBytes
 		staysForNow := name == RequestSize && !s.Settled
+		isAdded := before == "" && (c.mayAdd(name) || s.mayAddForFirstColumn(&c.Config, name))
 
 		switch {
 		case before == now || staysAsBegun || staysForNow:
-		case name == RequestSize, before == "" && c.mayAdd(name) && (s.Settled || name == "--quotes"): // unsettled records are compared with the log
+		case name == RequestSize, isAdded && (s.Settled || name == "--quotes"): // unsettled records are compared with the log
 			s.Options[name] = now
 		default:
 			return fmt.Errorf("%s was %q in the earlier run, but is now %q", name, before, now)

@@ -4,6 +4,9 @@ import (
 	"archive/zip"
 	"bytes"
 	"encoding/binary"
+	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"unicode/utf16"
@@ -93,5 +96,30 @@ func TestTheSummaryTellsWhereBytesAreNotUTF8(t *testing.T) {
 	}
 	if note := got.summary.Notes[0]; note.Class != "not_utf8" || note.File != "standard input" || note.Line != 2 || !strings.Contains(note.Text, "--encoding") {
 		t.Errorf("the note is %+v", note)
+	}
+}
+
+func TestABookmarkTakesTheFlagsThatARowNumberAsksFor(t *testing.T) {
+	t.Parallel()
+	text := ",v\n"
+	for n := range 120 {
+		text += fmt.Sprintf("%d,a\n", n)
+	}
+	text += "125,b\n"
+
+	for flags, want := range map[string]string{"--csv-header --columns index": `{"index":"125","v":"b"}`, "--json-columns v": `{"v":"b"}`} {
+		cluster := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("t", 1))
+		path := filepath.Join(t.TempDir(), "frame.csv")
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+
+		job := []string{"produce", "t", path, "--format", "csv", "--value-json", "--resume", "-b", cluster.Brokers()[0]}
+		stopped := execute(t.Context(), t, nil, nil, job...)
+		continued := execute(t.Context(), t, nil, nil, append(job, strings.Fields(flags)...)...)
+		records := cluster.Records("t")[0]
+		if stopped.code != 4 || continued.code != 0 || len(records) != 121 || string(records[120].Value) != want {
+			t.Errorf("%s: exit codes %d and %d, and %d records; want 121, the last one %s", flags, stopped.code, continued.code, len(records), want)
+		}
 	}
 }
