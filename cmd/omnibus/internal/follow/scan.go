@@ -48,6 +48,8 @@ type Config struct {
 	Notify func(string)
 	// OnLoss, if not nil, is called for each loss, in addition to Notify.
 	OnLoss func(Loss)
+	// OnFailed, if not nil, is called with Result.Failed as it is before each round.
+	OnFailed func(paths []string)
 	// OnIdle, if not nil, is called every few seconds while there is nothing to read.
 	OnIdle func()
 	// Recover is deferred in each goroutine.
@@ -529,25 +531,34 @@ func (f *follower) close() (err error) {
 func (f *follower) Result() Result {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	r := Result{Missing: f.losses, Gone: f.gone}
+	r := Result{Missing: f.losses, Gone: f.gone, Failed: f.failedPaths()}
 	if f.listing != nil {
 		r.Files = len(f.listing.matched)
-		r.Failed = slices.Collect(maps.Keys(f.listing.failed))
 	}
 	for _, l := range f.logs {
-		r.Failed = append(r.Failed, l.failed...)
 		if f.hasUnsentText(l) {
 			r.Unsent = append(r.Unsent, l.name)
 		}
+	}
+	slices.Sort(r.Unsent)
+	return r
+}
+
+// failedPaths returns Result.Failed. The caller holds the lock.
+func (f *follower) failedPaths() (paths []string) {
+	if f.listing != nil {
+		paths = slices.Collect(maps.Keys(f.listing.failed))
+	}
+	for _, l := range f.logs {
+		paths = append(paths, l.failed...)
 		for _, s := range l.streams {
 			if s.failed && s.file != nil {
-				r.Failed = append(r.Failed, s.Path)
+				paths = append(paths, s.Path)
 			}
 		}
 	}
-	slices.Sort(r.Failed)
-	slices.Sort(r.Unsent)
-	return r
+	slices.Sort(paths)
+	return paths
 }
 
 // hasUnsentText reports whether a log has text that no reading has tried, or files that were not examined as they are now.

@@ -6,12 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"sync/atomic"
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/follow"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/losses"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/service"
 )
 
 // folderStallWarning says what it costs that a run with folders waits for Kafka.
@@ -24,15 +26,19 @@ type folderSource struct {
 	journal     *positionSink
 	to          *destination
 	ledger      *ledger
+	display     *display
 	restore     *restore // nil unless the records are envelopes
 	openSchemas func(ctx context.Context) error
 
 	accepted        uint64
 	result          follow.Result
 	awaitTopicCheck func()
+	failed          atomic.Pointer[[]string] // the files that cannot be read now
 }
 
 func (f *folderSource) open(ctx context.Context) (err error) {
+	f.display.watchSource(func() service.State { return service.State{SourceErr: f.trouble()} })
+
 	if f.awaitTopicCheck, err = f.checkPathKey(&f.to.config); err != nil {
 		return cli.UsageError(err)
 	}
@@ -53,6 +59,7 @@ func (f *folderSource) read(ctx context.Context) {
 	config.RecordBytesMax = int(f.to.setting("max.request.size"))
 	config.OnIdle = factory.ReleaseMemory
 	config.OnLoss = f.keepLoss
+	config.OnFailed = func(paths []string) { f.failed.Store(&paths) }
 	config.Output, _ = factory.IO.Records().(*os.File)
 
 	var err error
@@ -63,6 +70,15 @@ func (f *folderSource) read(ctx context.Context) {
 	if err = cmp.Or(err, f.ledger.dlq.Close()); err != nil {
 		f.journal.fail("stopped: " + err.Error())
 	}
+}
+
+// trouble returns an error while a file waits for its correction. It is safe for concurrent use.
+func (f *folderSource) trouble() error {
+	failed := f.failed.Load()
+	if failed == nil || len(*failed) == 0 {
+		return nil
+	}
+	return fmt.Errorf("unreadable files: %d, the first is %s; the log has the cause", len(*failed), (*failed)[0])
 }
 
 func (f *folderSource) keepLoss(loss follow.Loss) {

@@ -123,7 +123,8 @@ func (b *builder) storeFolder() *run {
 	to.stallWarning = folderStallWarning
 
 	from := &folderSource{
-		config: b.options.folderConfig(), journal: to, to: b.to, ledger: b.ledger, openSchemas: b.openSchemasForSending, restore: b.newRestore(),
+		config: b.options.folderConfig(), journal: to, to: b.to, ledger: b.ledger, display: b.display,
+		openSchemas: b.openSchemasForSending, restore: b.newRestore(),
 	}
 	from.config.GroupMax = b.limiter.maxBurstRecords()
 	return b.assemble(from, to, folderLayout)

@@ -116,6 +116,26 @@ func TestServices_LogAnOutageOnce(t *testing.T) {
 	}
 }
 
+func TestFollow_IsDegradedUntilAFileWithBadInputIsCorrected(t *testing.T) {
+	t.Parallel()
+	cluster := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("t", 1))
+	dir := t.TempDir()
+	save := func(text string) {
+		if err := os.WriteFile(filepath.Join(dir, "app.log"), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	save("a=1\nb\n")
+	s := run(t, "", "produce", "t", dir, "--follow", "--resume", "-K", "=", "--brokers="+cluster.Brokers()[0])
+	s.awaitHealth("the file is a trouble", func(h service.Health) bool {
+		return h.Status == "degraded" && hasTrouble("source")(h) && strings.Contains(h.Troubles[0].Error, "app.log")
+	})
+
+	save("a=1\nb=2\n")
+	s.awaitHealth("the correction ends it", isOK)
+}
+
 func TestServe_HasHealthAndALog(t *testing.T) {
 	t.Parallel()
 	s := run(t, "", "serve", "--listen=127.0.0.1:0", "--data", t.TempDir())
