@@ -95,8 +95,7 @@ func (f *file) hasLineEndAt(at int64, delimiter []byte) bool {
 
 // isInode reports whether the file is the one that held a row.
 func (f *file) isInode(r *row) bool {
-	bornApart := f.ID.Born != r.Seen.ID.Born && f.ID.Born != 0 && r.Seen.ID.Born != 0 // the number was used again
-	return f.ID.Inode == r.Seen.ID.Inode && !bornApart
+	return f.ID.Inode == r.Seen.ID.Inode && !f.ID.isBornApartFrom(r.Seen.ID)
 }
 
 // hasTimeOf reports whether the file has the modification time that a row's had. tar keeps only its whole seconds.

@@ -5,6 +5,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 )
 
 // newCronSite returns a folder that is sent without --follow.
@@ -147,4 +148,27 @@ func TestDecide_ReadsAllTheSentTextOnlyOfAChangedFileAtTheStart(t *testing.T) {
 			t.Errorf("%s: %d streams, after reading %d bytes", name, len(p.streams), read)
 		}
 	}
+}
+
+func TestRun_ContinuesALogInTheOutputOfSvlogdsProcessor(t *testing.T) {
+	s := newSite(t, "", "")
+	s.write("current", "tea\n")
+	s.age("current", time.Hour)
+	s.expect("tea")
+
+	s.write("current", "gin\n")
+	s.compress("current", "@400000006b42d9db33c22134.s")
+	s.age("@400000006b42d9db33c22134.s", time.Minute)
+	s.write("current", "oil\n")
+	s.expect("gin", "oil")
+}
+
+func TestRun_SendsAllOfASpoolsArchiveThatBeginsLikeADeletedFile(t *testing.T) {
+	s := newCronSite(t, "")
+	s.write("north", "rye\n")
+	s.expect("rye")
+
+	s.write("north", "jam\n")
+	s.compress("north", "south.gz")
+	s.expect("rye", "jam")
 }

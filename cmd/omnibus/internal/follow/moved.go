@@ -6,6 +6,8 @@ import (
 	"cmp"
 	"path/filepath"
 	"slices"
+
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // regrouping is the search for the files of orphans: streams whose inodes are not among their logs' files.
@@ -14,6 +16,8 @@ type regrouping struct {
 	byInode  map[uint64][]*stream
 	byFamily map[string][]*stream
 	byHead   map[sum][]*stream
+	// plainByFolder has the orphans that may just have been compressed.
+	plainByFolder map[string][]*stream
 
 	newLogs map[string]bool // they had no stream before the search
 	taken   map[*stream]bool
@@ -38,12 +42,13 @@ func (f *follower) regroup() (relist bool, err error) {
 
 func (f *follower) newRegrouping(orphans []*stream) *regrouping {
 	g := &regrouping{
-		follower: f,
-		byInode:  make(map[uint64][]*stream),
-		byFamily: make(map[string][]*stream),
-		byHead:   make(map[sum][]*stream),
-		newLogs:  make(map[string]bool),
-		taken:    make(map[*stream]bool),
+		follower:      f,
+		byInode:       make(map[uint64][]*stream),
+		byFamily:      make(map[string][]*stream),
+		byHead:        make(map[sum][]*stream),
+		plainByFolder: make(map[string][]*stream),
+		newLogs:       make(map[string]bool),
+		taken:         make(map[*stream]bool),
 	}
 	for name := range f.listing.logs {
 		g.newLogs[name] = len(f.logNamed(name).streams) == 0
@@ -57,6 +62,10 @@ func (f *follower) newRegrouping(orphans []*stream) *regrouping {
 		if wasBegun || hasText {
 			g.byFamily[family(s.Path)] = append(g.byFamily[family(s.Path)], s)
 			g.byHead[s.Seen.Head] = append(g.byHead[s.Seen.Head], s)
+		}
+		if hasText && !s.Seen.Packed {
+			folder := filepath.Dir(s.Path)
+			g.plainByFolder[folder] = append(g.plainByFolder[folder], s)
 		}
 	}
 	return g
@@ -91,12 +100,18 @@ func (g *regrouping) findCopied() error {
 		l := g.logNamed(name)
 		for _, e := range entries {
 			sameFamily := g.byFamily[family(e.path)]
-			mayBeCopy := g.trustsText() || len(sameFamily) > 0
+			plain := g.plainByFolder[filepath.Dir(e.path)]
+			mayBeCopy := g.trustsText() || len(sameFamily) > 0 || len(plain) > 0
 			if !mayBeCopy || l.holds(e.status.number) {
 				continue
 			}
 
-			candidates := func(file *file) []*stream { return slices.Concat(sameFamily, g.byHead[file.Head]) }
+			candidates := func(file *file) []*stream {
+				if file.isProcessorsOutput() {
+					return slices.Concat(sameFamily, g.byHead[file.Head], plain)
+				}
+				return slices.Concat(sameFamily, g.byHead[file.Head])
+			}
 			if err := g.adopt(l, e, candidates, g.isCopiedFrom); err != nil {
 				return err
 			}
@@ -150,12 +165,12 @@ func (f *follower) mergeRotatedLogs() {
 // orphans returns the streams whose inodes are not among their logs' files, the longest first.
 func (f *follower) orphans() (orphans []*stream) {
 	for name, l := range f.logs {
-		listed := make(map[uint64]bool)
+		listed := make(map[uint64]entry)
 		for _, e := range f.listing.logs[name] {
-			listed[e.status.number] = true
+			listed[e.status.number] = e
 		}
 		for _, s := range l.streams {
-			if !listed[s.Seen.ID.Inode] {
+			if e, found := listed[s.Seen.ID.Inode]; !found || !s.isStillAt(e.path, e.status) {
 				orphans = append(orphans, s)
 			}
 		}
@@ -163,6 +178,19 @@ func (f *follower) orphans() (orphans []*stream) {
 
 	slices.SortFunc(orphans, func(a, b *stream) int { return cmp.Compare(b.Seen.Len, a.Seen.Len) })
 	return orphans
+}
+
+// isStillAt reports whether a path with this status has the row's inode, and not a later one that got its number.
+func (r *row) isStillAt(path string, now status) bool {
+	if now.number != r.Seen.ID.Inode {
+		return false
+	}
+	if now.modified == r.Seen.Modified { // this spares nearly all files a system call
+		return true
+	}
+
+	id := fileID{now.number, nanos(sysfile.CreationTime(path))}
+	return !id.isBornApartFrom(r.Seen.ID)
 }
 
 // isRenamedFrom reports whether a file is the one that held a stream, as far as it can be read.
@@ -182,19 +210,29 @@ func (f *follower) isCopiedFrom(file *file, s *stream) bool {
 func (f *follower) mayBeCopiedFrom(file *file, s *stream) bool {
 	sameFamily := family(file.path) == family(s.Path)
 	original, _ := statPath(s.Path)
-	if !sameFamily && original.number == s.Seen.ID.Inode {
+	if !sameFamily && s.isStillAt(s.Path, original) {
 		return false
 	}
 
 	isRespelled := sameFamily && file.role == rotated && !f.selector.includes(s.Log) // the arguments give the log's path in another way now
 	sameTime := file.hasTimeOf(&s.row)
-	if isRespelled || (sameFamily && sameTime) {
+	if isRespelled || (sameFamily && sameTime) || isProcessedFrom(file, s) {
 		return true
 	}
 
 	sameName := sameFamily && uncompressedName(filepath.Base(file.path)) == uncompressedName(filepath.Base(s.Path))
 	return f.trustsText() && (sameName || sameTime || s.Seen.Len >= window)
 }
+
+// isProcessedFrom serves the processors of svlogd, such as !gzip. They replace a plain file with an archive that keeps neither its name
+// nor its time.
+func isProcessedFrom(file *file, s *stream) bool {
+	wasJustPlain := !s.Seen.Packed && s.Gone == 0
+	return wasJustPlain && file.isProcessorsOutput() && filepath.Dir(file.path) == filepath.Dir(s.Path)
+}
+
+// isProcessorsOutput reports whether a file is an archive without an archive's ending. One with it may be a spool's next file.
+func (f *file) isProcessorsOutput() bool { return f.Packed && archiveEnding(f.path) == "" }
 
 // move gives a stream to the log of an entry that has it. If the entry is like app-1.log and the stream is app.log's, that proves such
 // files to be rotated ones instead, and move returns true.

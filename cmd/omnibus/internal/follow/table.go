@@ -26,6 +26,11 @@ type fileID struct {
 	Born  int64  `json:"born,omitempty"`
 }
 
+// isBornApartFrom reports whether two creation times are known and differ, as when an inode's number is used again.
+func (id fileID) isBornApartFrom(other fileID) bool {
+	return id.Born != other.Born && id.Born != 0 && other.Born != 0
+}
+
 // version is one state of a file.
 type version struct {
 	ID       fileID `json:"id"`
