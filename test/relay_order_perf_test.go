@@ -88,11 +88,17 @@ func (s *shop) compareOrders(program string, layout shopLayout, broker string) {
 	s.init(byCommit.program, slices.Concat(layout.flags, []string{"--table", byCommit.table})...)
 
 	for range numberFromEnvironment(s.T, "OMNIBUS_TEST_ROUNDS", 7) {
-		for _, o := range []*costedOutbox{byInsert, byCommit} {
-			insert := s.translate(strings.Replace(layout.insert, "omnibus_outbox", o.table, 1))
-			o.commits = append(o.commits, s.commitRate(insert, costOrders))
-			o.hotCommits = append(o.hotCommits, s.commitRate(insert, 1))
-			o.rows = append(o.rows, s.relayRate(o, insert, broker))
+		outboxes := [2]*costedOutbox{byInsert, byCommit}
+		var inserts [2]string
+		for i, o := range outboxes {
+			inserts[i] = s.translate(strings.Replace(layout.insert, "omnibus_outbox", o.table, 1))
+		}
+
+		commits, hotCommits := s.commitRates(inserts, costOrders), s.commitRates(inserts, 1)
+		for i, o := range outboxes {
+			o.commits = append(o.commits, commits[i])
+			o.hotCommits = append(o.hotCommits, hotCommits[i])
+			o.rows = append(o.rows, s.relayRate(o, inserts[i], broker))
 		}
 	}
 
@@ -121,6 +127,17 @@ func compareRates(t *testing.T, what string, byInsert, byCommit []float64, least
 // costValue is an event of 200 bytes.
 var costValue = `{"text": "` + strings.Repeat("x", 188) + `"}`
 
+// commitRates measures two outboxes in many short turns, so that a machine's changing speed affects both alike.
+func (s *shop) commitRates(inserts [2]string, orders int) (rates [2]float64) {
+	const turns = 10
+	for range turns {
+		for i, insert := range inserts {
+			rates[i] += s.commitRate(insert, orders) / turns
+		}
+	}
+	return rates
+}
+
 // commitRate returns the rate of transactions with one update and one event, on a number of orders.
 func (s *shop) commitRate(insert string, orders int) float64 {
 	update := s.translate(`update orders set state = $1 where id = $2`)
@@ -144,7 +161,7 @@ func (s *shop) commitRate(insert string, orders int) float64 {
 	began := time.Now()
 	for range costWriters {
 		writing.Go(func() {
-			for time.Since(began) < time.Second {
+			for time.Since(began) < 150*time.Millisecond {
 				if err := transact(rand.IntN(orders)); err != nil {
 					s.Error(err)
 					return
