@@ -15,9 +15,6 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/idempotence"
 )
 
-// stateLoader is topiccopy.Config.LoadState.
-type stateLoader = func(name string) (*topiccopy.State, error)
-
 // copyOutput gives the records of a copy to its sink, with or without their position. Its errors carry the exit code.
 type copyOutput interface {
 	// groupMax returns how many records send should get at once.
