@@ -163,7 +163,7 @@ groups:
           description: The agent rejects new records, or the relay cannot read its outbox. /health has the reason.
 
       - alert: OmnibusServiceWaiting
-        expr: omnibus_service_trouble_seconds{kind=~"cluster|topic|sending"} > 300
+        expr: omnibus_service_trouble_seconds{kind=~"cluster|topic|sending|source"} > 300
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: records cannot be sent for {{ $value | humanizeDuration }} ({{ $labels.kind }} {{ $labels.topic }})"

@@ -163,6 +163,22 @@ func TestRun_ContinuesALogInTheOutputOfSvlogdsProcessor(t *testing.T) {
 	s.expect("gin", "oil")
 }
 
+func TestRun_WaitsForTheEndOfSvlogdsProcessor(t *testing.T) {
+	const name = "@400000006b42d9db33c22134"
+	s := newSite(t, "", "")
+	s.write(name+".u", "tea\n")
+	s.expect("tea")
+
+	s.write("scratch", "tea\n")
+	s.compress("scratch", name+".t")
+	s.age(name+".t", time.Minute)
+	s.expect()
+
+	s.rename(name+".t", name+".s")
+	s.remove(name + ".u")
+	s.expect()
+}
+
 func TestRun_SendsAllOfASpoolsArchiveThatBeginsLikeADeletedFile(t *testing.T) {
 	s := newCronSite(t, "")
 	s.write("north", "rye\n")

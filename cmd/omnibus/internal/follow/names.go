@@ -16,6 +16,8 @@ const tempSuffix = ".tmp"
 var (
 	// logbackTemp matches the number with which logback ends the name of a file that it compresses.
 	logbackTemp = regexp.MustCompile(`(\.[a-z]+)\d{6,}$`)
+	// svlogdTemp matches the name of the file that a processor of svlogd is writing.
+	svlogdTemp = regexp.MustCompile(`^@[0-9a-f]{24}\.t$`)
 	// numbers matches a date or a number with its separators.
 	numbers = regexp.MustCompile(`[-._]?\d+([-._:T]\d+)*`)
 )
@@ -38,6 +40,11 @@ func bases(name string) (all []base) {
 		all = appendBases(all, strings.TrimSuffix(plain, ext), ext)
 	}
 	return all
+}
+
+// isUnfinishedByProcessor reports whether svlogd is still making a file from another, which stays until then.
+func isUnfinishedByProcessor(path string) bool {
+	return strings.HasSuffix(path, ".t") && svlogdTemp.MatchString(filepath.Base(path))
 }
 
 // stampOf returns what name has in addition to a log's name, or "".

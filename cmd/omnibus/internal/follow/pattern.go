@@ -241,7 +241,7 @@ func (s *selector) absolute(path string) string {
 // excludes reports whether a file or folder is left out. An exclusion matches the end of its path.
 func (s *selector) excludes(path string) bool {
 	path = s.absolute(path)
-	return s.isOwn(path) || s.matchesExclusion(path)
+	return s.isOwn(path) || s.matchesExclusion(path) || isUnfinishedByProcessor(path)
 }
 
 // isOwn reports whether omnibus writes a file: a state, the dead letters, or a rotated form of those.
