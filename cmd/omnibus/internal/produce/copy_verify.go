@@ -54,7 +54,10 @@ func exitIfInterrupted(ctx context.Context, err error) error {
 }
 
 // inspectedStates has the states in a journal that another process may be using. A nil one has none.
-type inspectedStates struct{ contents *stored.Contents }
+type inspectedStates struct {
+	contents *stored.Contents
+	lastRun  time.Time
+}
 
 // inspectStates changes nothing. The error carries the exit code.
 func inspectStates(dir string) (*inspectedStates, error) {
@@ -72,7 +75,7 @@ func inspectStates(dir string) (*inspectedStates, error) {
 	if contents.NotesErr != nil {
 		return nil, cli.Fatal(contents.NotesErr)
 	}
-	return &inspectedStates{contents: contents}, nil
+	return &inspectedStates{contents: contents, lastRun: lastRunOf(contents.Checkpoint)}, nil
 }
 
 func (s *inspectedStates) load(name string) (*topiccopy.State, error) {
@@ -83,7 +86,7 @@ func (s *inspectedStates) load(name string) (*topiccopy.State, error) {
 	if !found {
 		return nil, nil
 	}
-	return topiccopy.ParseState([]byte(note), lastRunOf(s.contents.Checkpoint))
+	return topiccopy.ParseState([]byte(note), s.lastRun)
 }
 
 // lastRunOf returns when a journal's checkpoint was saved, or the zero time.
