@@ -136,20 +136,21 @@ func (c *Client) writerSchema(m serde.Meta, data []byte) (*Schema, schemaRef, er
 		return nil, k, err
 	}
 	ctx := contextOf(m)
-	if s := c.readCache.get(k.id); s != nil && k.guid == "" {
+	at := topicID{topic: m.Topic, isKey: m.IsKey, id: k.id}
+	if s := c.readCache.get(at); s != nil && k.guid == "" {
 		return s, k, nil
 	}
 	var s *Schema
 	if k.guid != "" {
 		s, err = c.ByGUID(ctx, k.guid)
 	} else {
-		s, err = c.ByID(ctx, k.id)
+		s, err = c.ByIDInTopic(ctx, k.id, m.Topic, m.IsKey)
 	}
 	if err == nil {
 		err = s.checkReadable()
 	}
 	if err == nil && k.guid == "" {
-		c.readCache.add(k.id, s)
+		c.readCache.add(at, s)
 	}
 	return s, k, err
 }
@@ -157,20 +158,27 @@ func (c *Client) writerSchema(m serde.Meta, data []byte) (*Schema, schemaRef, er
 // schemaCache caches the schemas of records that were read, so that the next record needs no lookup by name.
 type schemaCache struct {
 	mu   sync.RWMutex
-	byID map[int]*Schema
+	byID map[topicID]*Schema
 }
 
-func (r *schemaCache) get(id int) *Schema {
+// topicID is a schema's id in the keys or values of a topic.
+type topicID struct {
+	topic string
+	isKey bool
+	id    int
+}
+
+func (r *schemaCache) get(id topicID) *Schema {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
 	return r.byID[id]
 }
 
-func (r *schemaCache) add(id int, s *Schema) {
+func (r *schemaCache) add(id topicID, s *Schema) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.byID == nil {
-		r.byID = make(map[int]*Schema)
+		r.byID = make(map[topicID]*Schema)
 	}
 	r.byID[id] = s
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"strings"
 
@@ -20,18 +19,29 @@ import (
 // mainFile is the path for a schema's own text.
 const mainFile = "schema.proto"
 
-// protoFileDescriptor returns the schema as a linked file.
-func (s *Schema) protoFileDescriptor() (linker.File, error) {
-	return s.parsedProto.get(func() (linker.File, error) {
+// protoFile is a schema as a linked file.
+type protoFile struct {
+	linker.File
+	// hasMapEntries is set if the schema's text has the entry types of maps as nested messages.
+	hasMapEntries bool
+}
+
+// isInText reports whether a message counts in a record's message indexes.
+func (f protoFile) isInText(message protoreflect.MessageDescriptor) bool {
+	return f.hasMapEntries || !message.IsMapEntry()
+}
+
+func (s *Schema) protoFileDescriptor() (protoFile, error) {
+	return s.parsedProto.get(func() (protoFile, error) {
 		if s.kind() != TypeProtobuf {
-			return nil, fmt.Errorf("it is a schema of type %s, want %s", s.kind(), TypeProtobuf)
+			return protoFile{}, fmt.Errorf("it is a schema of type %s, want %s", s.kind(), TypeProtobuf)
 		}
 		texts := maps.Clone(protofiles.Builtin)
 		if err := s.eachReference(func(name string, r *Schema) error {
 			texts[name] = r.Text
 			return nil
 		}); err != nil {
-			return nil, err
+			return protoFile{}, err
 		}
 		main := mainFile
 		for texts[main] != "" {
@@ -42,9 +52,9 @@ func (s *Schema) protoFileDescriptor() (linker.File, error) {
 		compiler := protocompile.Compiler{Resolver: protocompile.WithStandardImports(protocompile.ResolverFunc(find))}
 		linked, err := compiler.Compile(context.Background(), main)
 		if err != nil {
-			return nil, fmt.Errorf("its text is not a valid .proto file: %w", err)
+			return protoFile{}, fmt.Errorf("its text is not a valid .proto file: %w", err)
 		}
-		return withFieldIndex(linked[0]), nil
+		return protoFile{File: withFieldIndex(linked[0]), hasMapEntries: protofiles.Source(main, s.Text).Proto != nil}, nil
 	})
 }
 
@@ -89,11 +99,7 @@ func protoSource(path, text string) (protocompile.SearchResult, error) {
 		}
 		return protocompile.SearchResult{Desc: linked}, nil
 	}
-	if file := protofiles.DecodeDescriptor(text); file != nil {
-		file.Name = &path
-		return protocompile.SearchResult{Proto: file}, nil
-	}
-	return protocompile.SearchResult{Source: io.Reader(strings.NewReader(text))}, nil
+	return protofiles.Source(path, text), nil
 }
 
 // findMessage finds a message by its full name, or returns the first one if fullName is "". It also returns the path to the message
@@ -114,13 +120,38 @@ func (s *Schema) findMessage(fullName string) (protoreflect.MessageDescriptor, [
 		return nil, nil, fmt.Errorf("%w: it has no message %s, want one of %s", ErrMismatch, fullName, messageNames(file))
 	}
 	var indexes []int
-	for at := protoreflect.Descriptor(found); at != protoreflect.Descriptor(file); at = at.Parent() {
-		if _, ok := at.(protoreflect.MessageDescriptor); !ok {
-			break
-		}
-		indexes = append([]int{at.Index()}, indexes...)
+	for at := found; at != nil; at, _ = at.Parent().(protoreflect.MessageDescriptor) {
+		indexes = append([]int{file.indexOf(at)}, indexes...)
 	}
 	return found, indexes, nil
+}
+
+// indexOf returns the number of messages that precede one in the text of its parent.
+func (f protoFile) indexOf(message protoreflect.MessageDescriptor) int {
+	index := message.Index()
+	if parent, isNested := message.Parent().(protoreflect.MessageDescriptor); isNested {
+		for i := range message.Index() {
+			if !f.isInText(parent.Messages().Get(i)) {
+				index--
+			}
+		}
+	}
+	return index
+}
+
+// messageOf is the reverse of indexOf. It returns nil if there are too few messages.
+func (f protoFile) messageOf(messages protoreflect.MessageDescriptors, index int) protoreflect.MessageDescriptor {
+	for i := range messages.Len() {
+		message := messages.Get(i)
+		if !f.isInText(message) {
+			continue
+		}
+		if index == 0 {
+			return message
+		}
+		index--
+	}
+	return nil
 }
 
 // messageAt finds a message by the path in a record's frame.
@@ -131,10 +162,9 @@ func (s *Schema) messageAt(indexes []int) (protoreflect.MessageDescriptor, error
 	}
 	var found protoreflect.MessageDescriptor
 	for messages := file.Messages(); len(indexes) > 0; messages, indexes = found.Messages(), indexes[1:] {
-		if indexes[0] >= messages.Len() {
+		if found = file.messageOf(messages, indexes[0]); found == nil {
 			return nil, fmt.Errorf("%w: its .proto file has no message at the record's message indexes", ErrFrame)
 		}
-		found = messages.Get(indexes[0])
 	}
 	return found, nil
 }

@@ -32,7 +32,7 @@ func (s *Schema) protoEncoder(o *options) (encoder[[]byte], []int, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	from := protojson.UnmarshalOptions{Resolver: linker.ResolverFromFile(file)}
+	from := protojson.UnmarshalOptions{Resolver: linker.ResolverFromFile(file.File)}
 	digits := minInexactDigits(message, make(map[protoreflect.FullName]bool))
 	writer := newProtoWriter(message, from, make(map[protoreflect.FullName]*protoWriter))
 	return func(dst, text []byte) ([]byte, error) {
@@ -86,7 +86,7 @@ func (s *Schema) protoToJSON(k *schemaRef) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	resolver := linker.ResolverFromFile(file)
+	resolver := linker.ResolverFromFile(file.File)
 	m := dynamicpb.NewMessage(message)
 	if err := (proto.UnmarshalOptions{Resolver: resolver}).Unmarshal(content, m); err != nil {
 		return nil, err

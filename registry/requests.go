@@ -190,7 +190,7 @@ func (c *Client) resolveSchema(ctx context.Context, w *apiSchema) (*Schema, erro
 	}
 	s.contract = parseContract(w)
 	for _, r := range w.References {
-		to, err := c.fetchReference(ctx, r.Subject, r.Version)
+		to, err := c.fetchReference(ctx, inContextOf(w.Subject, r.Subject), r.Version)
 		if err != nil {
 			return nil, fmt.Errorf("reference %s: %w", r.Name, err)
 		}

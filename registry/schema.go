@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"sync"
 
-	"github.com/bufbuild/protocompile/linker"
 	"github.com/santhosh-tekuri/jsonschema/v6"
 	"github.com/twmb/avro"
 )
@@ -39,11 +38,13 @@ type Schema struct {
 	GUID string
 
 	contract dataContract
+	// foundBy is the subject that was sent with ID, and has chosen its context.
+	foundBy string
 
 	// Parsed forms of Text, each made when it is first needed.
 	parsedAvro   lazy[*avro.Schema]
 	parsedTree   lazy[*avroType]
-	parsedProto  lazy[linker.File]
+	parsedProto  lazy[protoFile]
 	parsedSchema lazy[*jsonschema.Schema]
 }
 

@@ -144,7 +144,7 @@ func contextOf(m serde.Meta) context.Context {
 // selectSchema returns the response with the schema that the options select.
 func (s *serializer[T]) selectSchema(ctx context.Context, o *options, at encoderCacheKey, v T) (*lookupResult, error) {
 	if o.use == useID && !o.header {
-		return prefixLookupError(s.client.fetchByID(ctx, o.number))
+		return prefixLookupError(s.client.fetchByIDInTopic(ctx, o.number, at.topic, at.key))
 	}
 	subject, err := o.subjectName(at.topic, at.key, func() (string, error) { return s.format.recordName(v, o) })
 	if err != nil {
@@ -152,7 +152,7 @@ func (s *serializer[T]) selectSchema(ctx context.Context, o *options, at encoder
 	}
 	switch o.use {
 	case useID: // the id alone does not provide the GUID
-		found, err := prefixLookupError(s.client.fetchByID(ctx, o.number))
+		found, err := prefixLookupError(s.client.fetchByIDInTopic(ctx, o.number, at.topic, at.key))
 		if err != nil {
 			return nil, err
 		}

@@ -31,7 +31,7 @@ func (c *Client) VersionsOf(ctx context.Context, s *Schema) ([]SubjectVersion, e
 	var versions []SubjectVersion
 	id, err := c.idOf(ctx, s)
 	if err == nil {
-		err = c.list(sr.WithParams(ctx, sr.ShowDeleted), fmt.Sprintf("/schemas/ids/%d/versions", id), &versions)
+		err = c.list(sr.WithParams(ctx, sr.ShowDeleted, sr.Subject(s.foundBy)), fmt.Sprintf("/schemas/ids/%d/versions", id), &versions)
 	}
 	if err != nil {
 		return nil, withPackagePrefix(fmt.Errorf("subjects of %v: %w", s, err))

@@ -134,7 +134,7 @@ func schemaOf(ctx context.Context, client *registryClient, wanted *schemaSpec, o
 	switch {
 	case own != nil:
 	case wanted.id > 0:
-		found, err = client.ByID(ctx, wanted.id)
+		found, err = client.ByIDInTopic(ctx, wanted.id, meta.Topic, meta.IsKey)
 	default:
 		var subject string
 		if subject, err = client.subject(meta.Topic, meta.IsKey, wanted); err == nil {

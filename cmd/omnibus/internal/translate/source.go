@@ -17,7 +17,7 @@ const longBytes = 8
 // sourceSchema returns nil for a binary key that only begins like an id.
 func (t *Translator) sourceSchema(ctx context.Context, id schemaID) (s *registry.Schema, err error) {
 	if id.number != 0 {
-		s, err = t.source.Registry.ByID(ctx, int(id.number))
+		s, err = t.source.Registry.ByIDInTopic(ctx, int(id.number), t.source.Topic, id.part == key)
 	} else {
 		s, err = t.source.Registry.ByGUID(ctx, id.String())
 	}
@@ -50,19 +50,19 @@ func (t *Translator) chooseSubject(ctx context.Context, id schemaID, s *registry
 
 	suffix := "-" + id.part.String()
 	for _, v := range versions {
-		if v.Subject == t.source.Topic+suffix {
+		if v.Name() == t.source.Topic+suffix {
 			return transfer{schema: s, from: v, subject: t.target.Topic + suffix}, nil
 		}
 	}
 	for _, v := range versions {
-		name, hasTopic := strings.CutPrefix(v.Subject, t.source.Topic+"-")
+		name, hasTopic := strings.CutPrefix(v.Name(), t.source.Topic+"-")
 		if hasTopic && isTypeName(name) {
 			return transfer{schema: s, from: v, subject: t.target.Topic + "-" + name}, t.checkIsID(ctx, id, data)
 		}
 	}
 	for _, v := range versions {
-		if isTypeName(v.Subject) {
-			return transfer{schema: s, from: v, subject: v.Subject}, t.checkIsID(ctx, id, data)
+		if isTypeName(v.Name()) {
+			return transfer{schema: s, from: v, subject: v.Name()}, t.checkIsID(ctx, id, data)
 		}
 	}
 
@@ -84,7 +84,7 @@ func (t *Translator) checkIsID(ctx context.Context, id schemaID, data []byte) er
 		return nil
 	}
 
-	decoded, err := t.source.Registry.Decode(serde.Meta{Context: ctx}, data)
+	decoded, err := t.source.Registry.Decode(serde.Meta{Context: ctx, Topic: t.source.Topic, IsKey: id.part == key}, data)
 	if err == nil && json.Valid(decoded) && len(data) > longBytes {
 		return nil
 	}

@@ -1,6 +1,7 @@
 package translate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -162,7 +163,7 @@ func (t *Translator) find(ctx context.Context, wanted transfer) (*registry.Schem
 func withReferences(ctx context.Context, s *registry.Schema, inTarget func(context.Context, transfer) (*registry.Schema, error)) (*registry.Schema, error) {
 	copied := &registry.Schema{Type: s.Type, Text: s.Text}
 	for _, r := range s.References {
-		from := registry.SubjectVersion{Subject: r.Subject, Version: r.Version}
+		from := registry.SubjectVersion{Subject: cmp.Or(r.Schema.Subject, r.Subject), Version: r.Version} // with its context
 		found, err := inTarget(ctx, transfer{schema: r.Schema, from: from, subject: r.Subject})
 		if err != nil {
 			return nil, fmt.Errorf("its reference %s: %w", r.Name, err)

@@ -12,7 +12,6 @@ import (
 	"github.com/jhump/protoreflect/v2/protoprint"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protodesc"
-	"google.golang.org/protobuf/types/descriptorpb"
 
 	"github.com/omnibus-kafka/omnibus/internal/protofiles"
 )
@@ -51,16 +50,18 @@ func parseProtobuf(source Source) (Schema, error) {
 	}
 	imports := make(map[string]protocompile.SearchResult)
 	for _, reference := range source.References {
-		imports[reference.Name], _ = compilerInput(reference.Text)
+		imports[reference.Name] = protofiles.Source(reference.Name, reference.Text)
 	}
-	main, encoded := compilerInput(source.Text)
-	imports[protobufName] = main
+	imports[protobufName] = protofiles.Source(protobufName, source.Text)
 	file, err := compile(imports)
 	if err != nil {
 		return nil, err
 	}
 	s := &protobufSchema{strings.TrimSpace(source.Text), file, source.References}
-	if encoded {
+
+	// A printed text has no entry types of maps, which the sender of a descriptor counts in its records' indexes.
+	sent := protofiles.DecodeDescriptor(source.Text)
+	if sent != nil && !protofiles.IndexesCountMapEntries(sent.MessageType) {
 		if text, same := s.print(); same {
 			s.text = text
 		}
@@ -79,13 +80,6 @@ func (s *protobufSchema) print() (text string, same bool) {
 	return text, err == nil && again.CanonicalForm() == s.CanonicalForm()
 }
 
-// compilerInput returns the compiler's input for a file. Some clients send a descriptor instead of text.
-func compilerInput(text string) (result protocompile.SearchResult, encoded bool) {
-	if descriptor := protofiles.DecodeDescriptor(text); descriptor != nil {
-		return protocompile.SearchResult{Proto: descriptor}, true
-	}
-	return protocompile.SearchResult{Source: strings.NewReader(text)}, false
-}
 
 // compile links the main file with its imports. It reads nothing from the disk.
 func compile(imports map[string]protocompile.SearchResult) (linker.File, error) {
@@ -96,10 +90,6 @@ func compile(imports map[string]protocompile.SearchResult) (linker.File, error) 
 		}
 		if !ok {
 			return result, fmt.Errorf("there is no reference named %q", path)
-		}
-		if result.Proto != nil { // a descriptor contains the name under which it was compiled
-			result.Proto = proto.Clone(result.Proto).(*descriptorpb.FileDescriptorProto)
-			result.Proto.Name = &path
 		}
 		return result, nil
 	}
