@@ -13,7 +13,10 @@ import (
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/clitest"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/topiccopy"
+	stored "github.com/omnibus-kafka/omnibus/internal/journal"
 	"github.com/omnibus-kafka/omnibus/internal/partitioner"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
@@ -167,4 +170,118 @@ func TestCopyVerify_CreatesNoMissingTarget(t *testing.T) {
 	r.Out = ""
 	checkCopy(t, r, cli.ExitFatal, "t was not compared", "does not exist")
 	p.wantNoTarget()
+}
+
+// A source that has deleted its first records excuses only records that may have been among them.
+func TestCopyVerify_FindsSurplusRecordsBesideDeletedOnes(t *testing.T) {
+	t.Parallel()
+	at := time.Now().Add(-time.Hour)
+	for name, surplus := range map[string][]*kgo.Record{
+		"a second copy":                keyedRecords(3, at)[20:],
+		"a producer that has switched": {hashedRecord(partitioner.SchemeJava, 3, "new key", "new")},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := newCopyPair(t, 1, nil)
+			p.to.CreateTopic("t", 3, nil)
+			p.write(keyedRecords(1, at)...)
+			p.deleteBefore(20)
+			p.copy(cli.ExitOK, []string{p.resume()})
+			must(t, clientOf(t, p.to).ProduceSync(t.Context(), surplus...).FirstErr())
+
+			if r := clitest.Run(t, p.args(p.resume(), "--verify")...); r.Code != cli.ExitNotWritten {
+				t.Errorf("exit code %d\n%s", r.Code, r.Err)
+			}
+
+			commit(t, p.from, 50)
+			p.copy(cli.ExitFatal, []string{p.resume(), "--groups", "g"}, "the group g was not moved")
+		})
+	}
+}
+
+func TestCopyVerify_TellsDeletedRecordsFromIdenticalOnes(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct{ values, flags []string }{
+		"in one millisecond":  {values: []string{"on", "off", "on", "on", "end"}},
+		"with new timestamps": {values: []string{"on", "off", "on", "off", "end"}, flags: []string{"--renew-timestamps"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := newCopyPair(t, 1, nil)
+			now := time.Now()
+			for _, value := range c.values {
+				p.write(&kgo.Record{Value: []byte(value), Timestamp: now})
+			}
+			p.copy(cli.ExitOK, c.flags)
+
+			p.deleteBefore(2)
+			p.verify(verified{Equal: 3, Deleted: 2}, c.flags)
+		})
+	}
+}
+
+func TestCopyVerify_FindsDeletedRecordsInMergedPartitions(t *testing.T) {
+	p := newCopyPair(t, 2, nil)
+	p.to.CreateTopic("t", 1, nil)
+	resume := []string{p.resume()}
+	p.writeValues(1, "a")
+	p.copy(cli.ExitOK, resume)
+	p.writeValues(0, "deleted", "b")
+	p.copy(cli.ExitOK, resume)
+
+	p.deleteBefore(1)
+	p.verify(verified{Equal: 2, Deleted: 1}, resume)
+}
+
+// Beside a running copy, the target gets records after the position was read.
+func TestCopyVerify_AcceptsATargetThatIsAheadOfThePosition(t *testing.T) {
+	p := newCopyPair(t, 1, nil)
+	p.to.CreateTopic("t", 3, nil)
+	resume := []string{p.resume()}
+	now := time.Now()
+	p.write(keyedRecords(1, now)[:30]...)
+	p.copy(cli.ExitOK, resume)
+
+	p.write(keyedRecords(1, now)[30:]...)
+	must(t, clientOf(t, p.to).ProduceSync(t.Context(), keyedRecords(3, now)[30:45]...).FirstErr())
+	p.verify(verified{Equal: 30, Later: 20}, resume)
+
+	p.deleteBefore(5)
+	p.verify(verified{Equal: 25, Deleted: 5, Later: 20}, resume)
+}
+
+func TestCopyVerify_ACopyThatHasNotReachedItsEndLacksRecords(t *testing.T) {
+	p := newCopyPair(t, 1, nil)
+	resume := []string{p.resume()}
+	p.writeValues(0, "a", strings.Repeat("x", 2000), "b")
+	p.copy(cli.ExitBadInput, append(resume, "-X", "max.request.size=1500"))
+	p.verify(verified{Different: 1}, resume, "lacks the record at offset 1")
+
+	wait, interrupt := p.start(p.resume(), "--follow")
+	awaitValues(t, p.to, "t", 3)
+	testutil.Eventually(t, "the followed copy has saved that it was at the end", func() bool { return hasSavedEnd(p.dir) })
+	interrupt()
+	wait()
+
+	p.writeValues(0, "later")
+	p.verify(verified{Equal: 3, Later: 1}, resume)
+}
+
+func TestCopyVerify_AFollowedCopyThatHasGivenUpLacksRecords(t *testing.T) {
+	p := newCopyPair(t, 1, nil)
+	wait, _ := p.start(p.resume(), "--follow", "-X", "max.request.size=1500")
+	testutil.Eventually(t, "the followed copy has saved that it was at the end", func() bool { return hasSavedEnd(p.dir) })
+
+	p.writeValues(0, "a", strings.Repeat("x", 2000))
+	checkCopy(t, wait(), cli.ExitBadInput)
+	p.verify(verified{Different: 1}, []string{p.resume()}, "lacks the record at offset 1")
+}
+
+// hasSavedEnd reports whether the copy in a folder has reached its end.
+func hasSavedEnd(dir string) bool {
+	contents, err := stored.Inspect(dir)
+	if err != nil || contents.Read(func(uint64, *stored.Record) error { return nil }) != nil {
+		return false
+	}
+	note, _ := contents.Note("omnibus copy")
+	state, err := topiccopy.ParseState([]byte(note), time.Time{})
+	return err == nil && state.IsAtEnd
 }

@@ -14,7 +14,8 @@
 //	tombstones.go        deletions that a pause may have hidden
 //	state.go             how far a copy has got, as it is stored
 //	compare.go           the records of both sides
-//	verify.go            --verify, record by record
+//	verify.go            --verify, and the records that it expects
+//	verify_order.go      a comparison record by record
 //	verify_keys.go       the same, key by key
 //	groups.go            --groups
 //

@@ -108,6 +108,7 @@ func (j *Job) SetPaused(target string, isPaused bool) {
 
 func (c *topicCopy) drop() {
 	c.isDropped = true
+	c.state.IsAtEnd = false
 	c.stream.Drop()
 }
 
@@ -122,6 +123,7 @@ func (j *Job) fetchPieces(ctx context.Context) (err error) {
 	if time.Since(j.trackedAt) >= time.Second {
 		j.trackedAt = time.Now()
 		for _, c := range j.byStream {
+			c.trackEnd()
 			c.trackCatchingUp()
 		}
 	}

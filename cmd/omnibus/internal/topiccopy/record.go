@@ -41,13 +41,26 @@ func (c *topicCopy) reportOpenTransaction(partition int32, offset int64) {
 // markEnd is called when all spans were read.
 func (c *topicCopy) markEnd() {
 	c.state.IsAtEnd = true
+	if c.hasPassedEnds() {
+		c.markCaughtUp(c.endsAt)
+	}
+}
 
+// trackEnd takes the place of markEnd in a followed copy, whose spans do not end.
+func (c *topicCopy) trackEnd() {
+	if !c.isDropped && c.hasPassedEnds() {
+		c.state.IsAtEnd = true
+	}
+}
+
+// hasPassedEnds reports whether the positions have passed all that the source had when the run began.
+func (c *topicCopy) hasPassedEnds() bool {
 	for i, end := range c.ends {
 		if c.state.Positions[i].Offset < end {
-			return
+			return false
 		}
 	}
-	c.markCaughtUp(c.endsAt)
+	return true
 }
 
 // takeRecord passes the first record of a piece, and adds it to the group if it lies in the window.

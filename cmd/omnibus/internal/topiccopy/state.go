@@ -37,7 +37,7 @@ type State struct {
 	Partitioner string
 	// PassedUntil is the earliest --until for which a position has passed a record. Then no later run can copy that record.
 	PassedUntil timeFlag
-	// IsAtEnd is set if the last run has read all that it was to read.
+	// IsAtEnd is set if the last run has read all that it was to read when it began, and has not given up the topic since.
 	IsAtEnd bool
 	// CaughtUpAt is a time after which all tombstones were written that the target needs and lacks.
 	CaughtUpAt time.Time

@@ -89,7 +89,6 @@ func (c *topicCopy) chooseVerifiedState() error {
 
 	if last == nil {
 		c.state = &State{Since: c.config.since, Placement: c.firstPlacement(), RenewsTimestamps: c.config.renewTimestamps}
-		c.state.Positions = slices.Repeat([]fetch.Position{{Offset: fetch.NoEnd}}, c.sourceMeta.Partitions())
 	} else {
 		if !c.sourceMeta.Is(last.Source) {
 			return c.sourceError(fmt.Errorf("%w, so the position in %s is not its own", fetch.ErrReplaced, c.config.StateDir))
@@ -198,6 +197,8 @@ type expected struct {
 	hasCurrent []bool
 	// onExpired gets the records that are left out for that reason.
 	onExpired func(*item)
+	// newest is the highest timestamp so far, also of the records that are left out.
+	newest time.Time
 }
 
 func (v *verification) expectedItems(spans []fetch.Span, onExpired func(*item)) *expected {
@@ -210,9 +211,14 @@ func (e *expected) next(ctx context.Context) (*item, error) {
 	v := e.verification
 	for {
 		next, err := e.items.next(ctx)
-		switch {
-		case next == nil:
+		if next == nil {
 			return nil, err
+		}
+		if next.timestamp.After(e.newest) {
+			e.newest = next.timestamp
+		}
+
+		switch {
 		case next.targetPartition != next.partition && !v.hasMovedKeys:
 			return nil, errKeysMoved
 		case !v.window.has(next.timestamp):
@@ -225,8 +231,9 @@ func (e *expected) next(ctx context.Context) (*item, error) {
 	}
 }
 
+// isLater reports whether a record came after the copy had reached its end. A copy that has not owes all records.
 func (v *verification) isLater(source *item) bool {
-	return source.offset >= v.position(source.partition)
+	return v.state.IsAtEnd && source.offset >= v.position(source.partition)
 }
 
 // olderRecordsMax returns how many records the target may have from before the first expected one of these spans.
@@ -241,73 +248,4 @@ func (v *verification) olderRecordsMax(source []fetch.Span) (count int64) {
 		count += span.From.Offset
 	}
 	return count
-}
-
-// compareOrder compares a partition record by record.
-func (v *verification) compareOrder(ctx context.Context, verdict *PartitionVerdict, sourceSpans, targetSpans []fetch.Span) error {
-	source := v.expectedItems(sourceSpans, func(*item) { verdict.Expired++ })
-	defer source.close()
-	target := v.targetItems(targetSpans)
-	defer target.close()
-
-	want, err := source.next(ctx)
-	if err != nil {
-		return err
-	}
-	got, err := skipOlder(ctx, target, want, v.olderRecordsMax(sourceSpans), &verdict.Deleted)
-	if err != nil {
-		return err
-	}
-
-	for want != nil && got != nil && want.sum == got.sum {
-		verdict.Equal++
-		if want, err = source.next(ctx); err != nil {
-			return err
-		}
-		if got, err = target.next(ctx); err != nil {
-			return err
-		}
-	}
-
-	if got != nil || (want != nil && !v.isLater(want)) {
-		verdict.Difference = describeDifference(want, got)
-		return v.checkNoKeyMoves(ctx, source)
-	}
-	for ; want != nil; want, err = source.next(ctx) {
-		verdict.Later++
-	}
-	return err
-}
-
-// skipOlder returns the target's first record that equals want, if at most limit records precede it. want may be nil.
-func skipOlder(ctx context.Context, target *items, want *item, limit int64, skipped *int64) (*item, error) {
-	for {
-		got, err := target.next(ctx)
-		if got == nil || *skipped == limit || (want != nil && got.sum == want.sum) {
-			return got, err
-		}
-		*skipped++
-	}
-}
-
-// checkNoKeyMoves reads the rest of a source whose keys may be translated. Moved keys would explain a difference.
-func (v *verification) checkNoKeyMoves(ctx context.Context, source *expected) error {
-	for v.translator.HasOtherRegistry() {
-		if next, err := source.next(ctx); next == nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func describeDifference(want, got *item) string {
-	switch {
-	case got == nil:
-		return fmt.Sprintf("the target lacks the record at offset %d of the source", want.offset)
-	case want == nil:
-		return fmt.Sprintf("the source lacks the record at offset %d of the target", got.offset)
-	case want.key != got.key:
-		return fmt.Sprintf("offset %d of the target has another key than offset %d of the source", got.offset, want.offset)
-	}
-	return fmt.Sprintf("offset %d of the target has another value, header or timestamp than offset %d of the source", got.offset, want.offset)
 }

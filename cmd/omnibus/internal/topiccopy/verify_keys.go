@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"math/bits"
+	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/fetch"
 )
@@ -20,8 +21,16 @@ type keyEntry struct {
 	// offset and from are the place of the key's last record in the source, or else in the target.
 	offset          int64
 	from, partition int32
-	// isLater is set if the source has got a newer value after the copy's position.
-	isLater bool
+	// first is the sum of the key's first record in the source, and firstLater that of its first one after the copy's position.
+	first, firstLater uint64
+	// firstRepeats is set if another record of the source equals the first. hasLater is set if firstLater is.
+	firstRepeats, hasLater bool
+	// isAhead is set once the target's records have reached firstLater, as beside a running copy.
+	isAhead bool
+	// mayBeDeleted is set if the key's last record in the target may be one that the source has deleted.
+	mayBeDeleted bool
+	// unread counts the target's records that the second reading has yet to pass.
+	unread int64
 }
 
 // keyShare is the keys whose ids begin with some bits.
@@ -43,6 +52,10 @@ type keyComparison struct {
 	source, target []fetch.Span
 	byLastValue    bool
 	entriesMax     int
+	// mayHaveOlder is set if the target may have records from before the source's first ones.
+	mayHaveOlder bool
+	// newest is the highest timestamp of the source's records.
+	newest time.Time
 
 	share   keyShare
 	waiting []keyShare
@@ -56,7 +69,7 @@ func (v *verification) compareKeys(ctx context.Context, source, target []fetch.S
 	k := &keyComparison{
 		verification: v, source: source, target: target, byLastValue: v.isCompacted(), waiting: []keyShare{{}},
 		entriesMax: max(keysMax/min(len(v.job.topics), comparedAtOnce), 1), entries: make(map[uint64]keyEntry),
-		firstDifference: make(map[int32]int64),
+		mayHaveOlder: v.olderRecordsMax(source) > 0, firstDifference: make(map[int32]int64),
 	}
 
 	for isFirst := true; len(k.waiting) > 0; isFirst = false {
@@ -78,13 +91,22 @@ func (v *verification) compareKeys(ctx context.Context, source, target []fetch.S
 }
 
 // idOf returns the id of a record's entry.
-func idOf(record *item) uint64 {
+func (k *keyComparison) idOf(record *item) uint64 {
 	const odd = 0x9e3779b97f4a7c15
-	id := record.key + uint64(record.targetPartition)*odd
-	if !record.hasKey {
-		return ^id
+	place := uint64(record.targetPartition) * odd
+
+	switch {
+	case record.hasKey:
+		return record.key + place
+	case k.isUnordered(record) && k.mayHaveOlder: // the deleted ones may lie anywhere between the others
+		return record.sum + place
 	}
-	return id
+	return ^(record.key + place)
+}
+
+// isUnordered reports whether a record shares its entry with those of other partitions of the source.
+func (k *keyComparison) isUnordered(record *item) bool {
+	return !record.hasKey && len(k.targetEnds) < len(k.sourceEnds)
 }
 
 // store keeps an entry of the current share. If there are too many, half of that share is left to another round.
@@ -103,14 +125,13 @@ func (k *keyComparison) store(id uint64, entry keyEntry) {
 // fold returns what covers a key's records after one more.
 func (k *keyComparison) fold(before uint64, record *item) uint64 {
 	const odd = 0x100000001b3
-	mergesPartitions := !record.hasKey && len(k.targetEnds) < len(k.sourceEnds)
 
 	switch {
 	case k.byLastValue && record.isTombstone:
 		return 0
 	case k.byLastValue:
 		return record.sum
-	case mergesPartitions: // there is no order between them
+	case k.isUnordered(record):
 		return before + record.sum
 	}
 	return before*odd + record.sum
@@ -128,13 +149,14 @@ func (k *keyComparison) readSource(ctx context.Context, isFirstRound bool) error
 	for {
 		record, err := source.next(ctx)
 		if record == nil {
+			k.newest = source.newest
 			return err
 		}
 		if isFirstRound && k.isLater(record) {
 			k.verdict.Partitions[record.targetPartition].Later++
 		}
 
-		if id := idOf(record); k.share.has(id) {
+		if id := k.idOf(record); k.share.has(id) {
 			k.store(id, k.withSourceRecord(k.entries[id], record))
 		}
 	}
@@ -143,8 +165,17 @@ func (k *keyComparison) readSource(ctx context.Context, isFirstRound bool) error
 func (k *keyComparison) withSourceRecord(entry keyEntry, record *item) keyEntry {
 	entry.partition = record.targetPartition
 	if k.isLater(record) {
-		entry.isLater = k.byLastValue // the cleaner may have removed the value that was copied
+		if !entry.hasLater {
+			entry.hasLater = true
+			entry.firstLater = record.sum
+		}
 		return entry
+	}
+
+	if entry.wantCount == 0 {
+		entry.first = record.sum
+	} else if record.sum == entry.first {
+		entry.firstRepeats = true
 	}
 
 	entry.want = k.fold(entry.want, record)
@@ -156,26 +187,56 @@ func (k *keyComparison) withSourceRecord(entry keyEntry, record *item) keyEntry 
 
 // readTarget adds the target's records. If the source may have deleted a key's first ones, these are left out in a second reading.
 func (k *keyComparison) readTarget(ctx context.Context) error {
-	err := k.eachTargetRecord(ctx, func(entry *keyEntry, record *item) {
-		entry.got = k.fold(entry.got, record)
-		entry.gotCount++
-	})
-	if err != nil || k.byLastValue || k.olderRecordsMax(k.source) == 0 {
+	err := k.eachTargetRecord(ctx, k.addTargetRecord)
+	if err != nil || k.byLastValue || !k.mayHaveOlder {
 		return err
 	}
 
 	for id, entry := range k.entries {
 		entry.got = 0
+		entry.unread = entry.gotCount
 		k.entries[id] = entry
 	}
-	return k.eachTargetRecord(ctx, func(entry *keyEntry, record *item) {
-		if entry.gotCount > entry.wantCount {
-			entry.gotCount--
-			k.verdict.Partitions[entry.partition].Deleted++
-			return
-		}
-		entry.got = k.fold(entry.got, record)
-	})
+	return k.eachTargetRecord(ctx, k.addUnlessDeleted)
+}
+
+func (k *keyComparison) addTargetRecord(entry *keyEntry, record *item) {
+	reachesLater := entry.hasLater && entry.gotCount >= entry.wantCount && record.sum == entry.firstLater
+	entry.isAhead = entry.isAhead || reachesLater
+	if entry.isAhead {
+		return
+	}
+
+	entry.got = k.fold(entry.got, record)
+	entry.gotCount++
+	entry.mayBeDeleted = k.mayBeDeleted(entry, record)
+}
+
+func (k *keyComparison) addUnlessDeleted(entry *keyEntry, record *item) {
+	if entry.unread == 0 { // the rest is ahead of the copy's position
+		return
+	}
+	isSurplus := entry.unread > entry.wantCount
+	entry.unread--
+
+	if isSurplus && k.mayBeDeleted(entry, record) {
+		entry.gotCount--
+		k.verdict.Partitions[entry.partition].Deleted++
+		return
+	}
+	entry.got = k.fold(entry.got, record)
+}
+
+// mayBeDeleted reports whether a surplus record of the target may be one from before the source's first. A duplicate is not, and neither
+// is the record of a producer that has switched. Only their timestamps tell these apart.
+func (k *keyComparison) mayBeDeleted(entry *keyEntry, record *item) bool {
+	if !k.comparesTimestamps {
+		return k.mayHaveOlder
+	}
+
+	isDuplicate := entry.wantCount > 0 && record.sum == entry.first && !entry.firstRepeats
+	isNewerThanSource := !k.config.append && !k.newest.IsZero() && record.timestamp.After(k.newest)
+	return k.mayHaveOlder && !isDuplicate && !isNewerThanSource
 }
 
 // eachTargetRecord lets a function change the entry of each record in the current share.
@@ -189,7 +250,7 @@ func (k *keyComparison) eachTargetRecord(ctx context.Context, change func(*keyEn
 		if record == nil {
 			return err
 		}
-		id := idOf(record)
+		id := k.idOf(record)
 		if !k.share.has(id) {
 			continue
 		}
@@ -210,13 +271,13 @@ func (k *keyComparison) judge(entry *keyEntry) {
 	isEqual := entry.want == entry.got && (k.byLastValue || entry.wantCount == entry.gotCount)
 
 	switch {
-	case entry.isLater:
+	case k.byLastValue && entry.hasLater: // the cleaner may have removed the value that was copied
 	case isEqual && !k.byLastValue:
 		verdict.Equal += entry.wantCount
 	case isEqual && entry.want != 0:
 		verdict.Equal++
 	case isEqual: // the key is deleted on both sides
-	case k.byLastValue && entry.wantCount == 0 && k.olderRecordsMax(k.source) > 0:
+	case k.byLastValue && entry.wantCount == 0 && entry.mayBeDeleted:
 		verdict.Deleted++
 	default:
 		if first, isKnown := k.firstDifference[entry.partition]; !isKnown || entry.offset < first {
