@@ -2,7 +2,6 @@ package fetch
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"math"
@@ -104,7 +103,7 @@ func (c *Cluster) countRecords(ctx context.Context, meta Metadata, partition int
 
 	for ; count < limit; count++ {
 		record, err := cursor.Next(ctx)
-		if errors.Is(err, io.EOF) {
+		if err == io.EOF { // a connection's own EOF is wrapped
 			break
 		}
 		if err != nil {

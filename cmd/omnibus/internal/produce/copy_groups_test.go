@@ -154,3 +154,23 @@ func TestCopyGroups_SaysIfCompactionHasLeftOtherRecords(t *testing.T) {
 	p.copy(cli.ExitOK, flags)
 	p.wantUnread("b1", "c2", "d1")
 }
+
+func TestCopyGroups_ADryRunLetsTheProgramsOfTheSourceRun(t *testing.T) {
+	p := newCopyPair(t, 1, nil)
+	p.writeValues(0, "a", "b")
+	commit(t, p.from, 1)
+	member := clientOf(t, p.from, kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"), kgo.DisableAutoCommit())
+	must(t, member.PollFetches(t.Context()).Err())
+
+	p.copy(cli.ExitOK, []string{"--dry-run", "--groups", "g"}, "the group g has positions in the source")
+}
+
+func TestCopyGroups_APartitionMayHaveNoRecordInTheWindow(t *testing.T) {
+	p := newCopyPair(t, 2, nil)
+	p.writeAged(9, 8)
+	p.writeValues(1, "a", "b")
+	commit(t, p.from, 2, 1)
+
+	p.copy(cli.ExitOK, []string{"--since", "1h", "--groups", "g"}, "2 partitions")
+	p.wantUnread("b")
+}

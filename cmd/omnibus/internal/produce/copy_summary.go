@@ -79,7 +79,7 @@ func (c *CopySummary) groupLine(group topiccopy.GroupResult) string {
 	case group.Error != "":
 		return fmt.Sprintf("the group %s was not moved: %s", group.Group, group.Error)
 	case c.isDryRun:
-		text = fmt.Sprintf("the group %s has positions in the source, and no members", group.Group)
+		text = fmt.Sprintf("the group %s has positions in the source, and no members in the target", group.Group)
 	default:
 		text = fmt.Sprintf("the group %s has its positions in %s of the target, before %s", group.Group,
 			cli.Plural(group.Partitions, "partition"), cli.FormatCountWithNoun(uint64(group.Unread), "unread record"))

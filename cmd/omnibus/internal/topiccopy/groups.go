@@ -42,11 +42,11 @@ func (j *Job) MoveGroups(ctx context.Context) (results []GroupResult) {
 
 func (j *Job) moveGroup(ctx context.Context, result *GroupResult) error {
 	group := result.Group
-	before, err := j.offsetsOfEmptyGroup(ctx, j.from, group, "source")
+	before, err := j.sourceOffsets(ctx, group)
 	if err != nil {
 		return err
 	}
-	existing, err := j.offsetsOfEmptyGroup(ctx, j.to, group, "target")
+	existing, err := offsetsOfEmptyGroup(ctx, j.to, group, "target")
 	if err != nil {
 		return err
 	}
@@ -80,7 +80,15 @@ func (j *Job) moveGroup(ctx context.Context, result *GroupResult) error {
 	return nil
 }
 
-func (j *Job) offsetsOfEmptyGroup(ctx context.Context, cluster *fetch.Cluster, group, role string) (kadm.Offsets, error) {
+// sourceOffsets returns a group's positions in the source. A dry run comes long before its programs are stopped.
+func (j *Job) sourceOffsets(ctx context.Context, group string) (kadm.Offsets, error) {
+	if j.config.DryRun {
+		return offsetsOfGroup(ctx, j.from, group, "source")
+	}
+	return offsetsOfEmptyGroup(ctx, j.from, group, "source")
+}
+
+func offsetsOfEmptyGroup(ctx context.Context, cluster *fetch.Cluster, group, role string) (kadm.Offsets, error) {
 	hasMembers, err := cluster.GroupHasMembers(ctx, group)
 	if err != nil {
 		return nil, fmt.Errorf("in the %s: %w", role, err)
@@ -88,7 +96,10 @@ func (j *Job) offsetsOfEmptyGroup(ctx context.Context, cluster *fetch.Cluster, g
 	if hasMembers {
 		return nil, fmt.Errorf("it has members in the %s: stop its programs first", role)
 	}
+	return offsetsOfGroup(ctx, cluster, group, role)
+}
 
+func offsetsOfGroup(ctx context.Context, cluster *fetch.Cluster, group, role string) (kadm.Offsets, error) {
 	offsets, err := cluster.GroupOffsets(ctx, group)
 	if err != nil {
 		return nil, fmt.Errorf("in the %s: %w", role, err)
@@ -98,7 +109,7 @@ func (j *Job) offsetsOfEmptyGroup(ctx context.Context, cluster *fetch.Cluster, g
 
 // checkGroupRests returns an error if a program has read on meanwhile. One that assigns its partitions itself is no member.
 func (j *Job) checkGroupRests(ctx context.Context, group string, before kadm.Offsets) error {
-	now, err := j.offsetsOfEmptyGroup(ctx, j.from, group, "source")
+	now, err := j.sourceOffsets(ctx, group)
 	if err != nil {
 		return err
 	}
@@ -215,6 +226,11 @@ func (m *comparison) translateOffset(ctx context.Context, partition int32, commi
 		return 0, 0, m.sourceError(err)
 	}
 
+	target := fetch.Between(m.targetStarts[partition], m.targetEnds[partition])
+	if unread == 0 && target.From.Offset == target.End { // --since or retention has left it no record
+		return target.End, 0, nil
+	}
+
 	// Without an unread record, the last one shows that the target has got no others.
 	compared := unread
 	if unread == 0 {
@@ -224,7 +240,6 @@ func (m *comparison) translateOffset(ctx context.Context, partition int32, commi
 		}
 	}
 
-	target := fetch.Between(m.targetStarts[partition], m.targetEnds[partition])
 	hasNeverHadRecords := compared == 0 && m.sourceStarts[partition] == 0 && !m.config.append
 	if hasNeverHadRecords { // so all that the target has is new
 		return target.From.Offset, 0, nil
