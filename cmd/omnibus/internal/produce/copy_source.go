@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/omnibus-kafka/omnibus"
@@ -50,6 +51,9 @@ func (t *topicSource) open(ctx context.Context) error {
 		return err
 	}
 	tuneForCopy(&t.to.config, t.job.MessageBytesMax())
+	if t.mustCompress() {
+		t.to.config.Compression = omnibus.CompressionZstd
+	}
 	t.sizes = newSizeCheck(t.to.config)
 
 	if err := t.output.open(ctx); err != nil {
@@ -116,6 +120,14 @@ func tuneForCopy(config *omnibus.Config, messageBytesMax int64) {
 	if config.MaxRequestBytes == 0 && needed > admin.IntSetting(*config, "max.request.size") {
 		config.MaxRequestBytes = int(needed)
 	}
+}
+
+// mustCompress reports whether records need compression that the user has not chosen. retention.bytes counts stored bytes, so without it a
+// target would delete records that a compressed source keeps.
+func (t *topicSource) mustCompress() bool {
+	isFlag := func(s connect.Setting) bool { return s.Name == "compression.type" }
+	isChosen := t.to.config.Compression != omnibus.CompressionNone || slices.ContainsFunc(t.to.settings, isFlag)
+	return !isChosen && !t.config.IsBackup && t.job.HasSizeLimit()
 }
 
 func (t *topicSource) read(ctx context.Context) {

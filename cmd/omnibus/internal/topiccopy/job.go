@@ -167,6 +167,14 @@ func (j *Job) MessageBytesMax() (highest int64) {
 	return highest
 }
 
+// HasSizeLimit reports whether a source keeps only some number of bytes.
+func (j *Job) HasSizeLimit() bool {
+	return slices.ContainsFunc(j.topics, func(c *topicCopy) bool {
+		settings := c.sourceSettings.All
+		return numberIn(settings, "retention.bytes") > 0 && strings.Contains(settings["cleanup.policy"], "delete")
+	})
+}
+
 // Plan finds out what is left to copy, checks that the targets can take it, and creates the missing ones. A mistake that the user can
 // correct stops all topics. Any other error stops only its own. The states must be saved before the first record: a later run would find
 // another beginning.
