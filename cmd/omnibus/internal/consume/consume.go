@@ -1,5 +1,5 @@
 // Package consume implements the command `omnibus consume`. It prints a topic's records as lines, or as envelopes or a
-// table that `omnibus produce` reads. It uses franz-go's kgo without a consumer group. The purpose of this project is
+// table that `omnibus produce` reads. It uses package fetch, without a consumer group. The purpose of this project is
 // writing, and consume only shows what was written.
 //
 // It prints only committed records. It waits for the records of open transactions, and leaves out those of aborted ones. It

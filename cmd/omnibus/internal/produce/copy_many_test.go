@@ -2,9 +2,11 @@ package produce_test
 
 import (
 	"encoding/json"
+	"io"
 	"net/http"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -13,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/root"
 	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
@@ -77,6 +80,16 @@ func TestCopyTopics_CopiesAllThatMatch(t *testing.T) {
 	p.copy(cli.ExitUsage, []string{"--topics", "shpo.*"}, `"shpo.*", which matches no topic`)
 }
 
+func TestCopyTopics_OtherPatternsContinueInTheSameFolder(t *testing.T) {
+	p := newCopyOfMany(t, "u", "u", "v")
+	p.copy(cli.ExitOK, nil)
+
+	p.what = []string{"--topics", "u,v"}
+	p.copy(cli.ExitUsage, []string{"--resume=" + t.TempDir()}, "continue that copy with its --resume=DIR")
+	p.copy(cli.ExitOK, []string{p.resume()}, "2 of 2 records")
+	p.wantTopics("u", "v")
+}
+
 func TestCopyTopics_ReportsAllMistakesBeforeItChangesAnything(t *testing.T) {
 	p := newCopyOfMany(t, "m*", "m-filled", "m-ids", "m-right")
 	p.writeTo("m-ids", 0, "\x00\x00\x00\x00\x07\x02a")
@@ -98,7 +111,7 @@ func TestCopyTopics_ATopicInDoubtHoldsUpNoOther(t *testing.T) {
 
 	p.recreate(p.from)
 	p.writeTo("u", 0, "later")
-	r := p.copy(cli.ExitFatal, nil, "t is not finished: source t on", "in doubt")
+	r := p.copy(cli.ExitFatal, nil, "t is not finished: source t on", "in doubt", "leaves it out, and "+p.resume())
 	if len(r.summary.Unfinished) != 1 || r.summary.Unfinished[0].Topic != "t" {
 		t.Errorf("%+v", r.summary)
 	}
@@ -125,12 +138,34 @@ func TestCopyTopics_AStuckTopicHoldsUpNoOther(t *testing.T) {
 	}
 	stuck := p.to.Fail(kmsg.Produce, kerr.NotEnoughReplicas.Code, kafkatest.Always, kafkatest.OnTopic("stuck"))
 
-	wait, _ := p.start("-X", "buffer.memory=4000000", "--progress-interval", "20ms")
+	progress := &phraseWatch{phrase: "stuck waits for its target"}
+	factory := &cli.Factory{IO: &cli.IO{Out: io.Discard, Err: progress}, Getenv: func(string) string { return "" }}
+	code := make(chan int, 1)
+	go func() {
+		code <- root.Execute(t.Context(), factory, p.args("-X", "buffer.memory=4000000", "--progress-interval", "20ms"))
+	}()
+
 	awaitValues(t, p.to, "healthy", records+2)
+	testutil.Eventually(t, "the progress names the stuck topic", progress.isSeen.Load)
 	stuck.Remove()
 
-	checkCopy(t, wait(), cli.ExitOK, "stuck waits for its target")
+	if got := <-code; got != cli.ExitOK {
+		t.Errorf("exit code %d", got)
+	}
 	p.wantTopics("healthy", "stuck")
+}
+
+// phraseWatch notes whether a line with a phrase was written.
+type phraseWatch struct {
+	phrase string
+	isSeen atomic.Bool
+}
+
+func (w *phraseWatch) Write(line []byte) (int, error) {
+	if strings.Contains(string(line), w.phrase) {
+		w.isSeen.Store(true)
+	}
+	return len(line), nil
 }
 
 func TestCopyTopics_NewTopicsJoinAFollowedCopy(t *testing.T) {

@@ -103,7 +103,7 @@ func (c *topicCopy) checkEmpty(ctx context.Context) error {
 	for i := range ends {
 		if starts[i] < ends[i] {
 			return cli.UsageError(fmt.Errorf("the target %s on %s already has records, and if they are from an earlier copy, this one would duplicate them: "+
-				"delete the target to begin again, or add --append to write behind them", c.target, c.config.Target.Cluster))
+				"continue that copy with its --resume=DIR, delete the target to begin again, or add --append to write behind them", c.target, c.config.Target.Cluster))
 		}
 	}
 	return nil
