@@ -214,24 +214,30 @@ func (d mysql) addKeyTrigger(ctx context.Context, l *lease, k lockedKey) error {
 		return err
 	}
 
-	var current bool
-	visible, err := l.findRow(ctx, l.db, []any{&current}, `select action_statement = $2 from information_schema.triggers
-		where trigger_schema = {database} and trigger_name = $1 and event_object_table = {name} and action_statement is not null`,
-		mysqlTriggerName(l.Table, "key").schemaArgs("")[1], l.expandSQL(k.triggerBody()))
+	triggers, err := d.findKeyTriggers(ctx, l, k)
 	if err != nil {
 		return err
 	}
-	if !visible {
+	if len(triggers.onOutbox) == 0 {
 		if locks, _, err := d.locksKeys(ctx, l, l.db); err != nil || locks { // an account with more privileges has created it
 			return err
 		}
 	}
 
 	err = withSessionSettings(ctx, l, mysqlDDLSettings, func(tx querier) error {
-		if current { // the outbox may have been restored without {_numbers}
-			return d.raiseNumbers(ctx, l, tx)
+		const (
+			remember = `/*!80003 set @omnibus_expiry = @@session.information_schema_stats_expiry */`
+			restore  = `/*!80003 set session information_schema_stats_expiry = @omnibus_expiry */`
+		)
+		defer l.execEach(ctx, tx, restore)
+		if err := l.execEach(ctx, tx, remember, mysqlFreshStatistics); err != nil {
+			return err
 		}
-		return d.replaceKeyTrigger(ctx, l, tx, k)
+
+		if triggers.current {
+			return d.catchUpNumbers(ctx, l, tx)
+		}
+		return d.replaceKeyTrigger(ctx, l, tx, k, triggers)
 	})
 	if err != nil && mysqlPrivilegeErrors.MatchString(err.Error()) {
 		return fmt.Errorf("the trigger that keeps the order of commits needs the privileges TRIGGER, LOCK TABLES, SELECT, INSERT, UPDATE and DELETE, "+
@@ -247,9 +253,40 @@ var mysqlKeyTriggerTrial = []string{
 	`select * from {table} limit 0`,
 }
 
-func (d mysql) replaceKeyTrigger(ctx context.Context, l *lease, tx querier, k lockedKey) error {
+// keyTriggers are those that the account may see. A trigger keeps its name and its statements if its table is renamed.
+type keyTriggers struct {
+	onOutbox  []string
+	current   bool // the outbox has the right one
+	nameTaken bool // another table has the one with the outbox's name
+}
+
+func (mysql) findKeyTriggers(ctx context.Context, l *lease, k lockedKey) (found keyTriggers, err error) {
+	_, ownName := mysqlTriggerName(l.Table, "key").splitSchemaName()
+	var name string
+	var onOutbox, sameBody bool
+	err = l.query(ctx, l.db, func() error {
+		if onOutbox {
+			found.onOutbox = append(found.onOutbox, name)
+		}
+		if name == ownName {
+			found.current = onOutbox && sameBody
+			found.nameTaken = !onOutbox
+		}
+		return nil
+	}, []any{&name, &onOutbox, &sameBody}, `select trigger_name, event_object_table = {name}, action_statement = $1 from information_schema.triggers
+		where trigger_schema = {database} and trigger_name regexp '^omnibus_key_[0-9a-f]{8}$' and action_statement is not null`,
+		l.expandSQL(k.triggerBody()))
+	return found, err
+}
+
+func (mysql) replaceKeyTrigger(ctx context.Context, l *lease, tx querier, k lockedKey, old keyTriggers) error {
 	if err := l.execEach(ctx, tx, mysqlKeyTriggerTrial...); err != nil {
 		return err
+	}
+	if old.nameTaken { // under the lock, no other table can be changed
+		if err := l.execEach(ctx, tx, mysqlDropKeyTrigger); err != nil {
+			return err
+		}
 	}
 
 	if err := l.execEach(ctx, tx, mysqlLockOutbox); err != nil {
@@ -257,19 +294,28 @@ func (d mysql) replaceKeyTrigger(ctx context.Context, l *lease, tx querier, k lo
 	}
 	defer l.execEach(ctx, tx, `unlock tables`)
 
-	if err := d.raiseNumbers(ctx, l, tx); err != nil {
-		return err
+	statements := []string{mysqlRaiseNumbers, mysqlClearNumbers, mysqlDropKeyTrigger}
+	schema, _ := l.splitSchemaName()
+	for _, name := range old.onOutbox {
+		statements = append(statements, `drop trigger if exists `+Table(schema+name).MySQL().quotedName(""))
 	}
-	return l.execEach(ctx, tx, mysqlDropKeyTrigger, mysqlKeyTriggerHead+k.triggerBody())
+	return l.execEach(ctx, tx, append(statements, mysqlKeyTriggerHead+k.triggerBody())...)
 }
 
-func (mysql) raiseNumbers(ctx context.Context, l *lease, tx querier) error {
-	const (
-		remember = `/*!80003 set @omnibus_expiry = @@session.information_schema_stats_expiry */`
-		restore  = `/*!80003 set session information_schema_stats_expiry = @omnibus_expiry */`
-	)
-	defer l.execEach(ctx, tx, restore)
-	return l.execEach(ctx, tx, remember, mysqlFreshStatistics, mysqlRaiseNumbers, mysqlClearNumbers)
+// catchUpNumbers is for an outbox that was restored without {_numbers}. Otherwise it writes nothing, because that would wait for
+// each open transaction with an event. It reads the outbox first, since both counters may be rising.
+func (mysql) catchUpNumbers(ctx context.Context, l *lease, tx querier) error {
+	const next = `select coalesce(max(auto_increment), 1) from information_schema.tables where ` + tableCondition
+	nextID, err := queryValue[uint64](ctx, l, tx, next, l.schemaArgs("")...)
+	if err != nil {
+		return err
+	}
+
+	nextNumber, err := queryValue[uint64](ctx, l, tx, next, l.schemaArgs("_numbers")...)
+	if err != nil || nextNumber >= nextID {
+		return err
+	}
+	return l.execEach(ctx, tx, mysqlRaiseNumbers, mysqlClearNumbers)
 }
 
 // locksKeys reports whether the outbox has the trigger. MySQL hides triggers from most accounts, so this inserts a row with the

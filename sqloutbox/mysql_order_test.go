@@ -195,6 +195,52 @@ func (o *myOutbox) testInitBesideTransaction() {
 	o.insert(o.db, "k", "2")
 }
 
+// A program may call Create at each start, while others write. It must still notice that the table of numbers is behind.
+func (o *myOutbox) testInitAgain() {
+	o.create()
+	writer := o.begin()
+	o.insert(writer, "k", "1")
+	o.create()
+	o.must(writer.Commit())
+
+	o.exec(`truncate table omnibus_outbox_numbers`, `delete from omnibus_outbox`)
+	o.create()
+	o.insert(o.db, "k", "2")
+	if o.count(`omnibus_outbox where id > 1`) != 1 {
+		o.Error("an id is used again")
+	}
+}
+
+// The trigger follows a renamed table. Each outbox must end with one that uses its own tables.
+func (o *myOutbox) testInitAfterRename() {
+	for name, outboxes := range map[string][]sqloutbox.Table{
+		"it is replaced":  {"omnibus_outbox"},
+		"it is used":      {"renamed"},
+		"both, new first": {"omnibus_outbox", "renamed"},
+		"both, old first": {"renamed", "omnibus_outbox"},
+	} {
+		o.sub(name, func(o *myOutbox) {
+			o.create()
+			o.exec(`rename table omnibus_outbox to renamed`)
+			for _, outbox := range outboxes {
+				o.must(outbox.Create(o.Context(), o.db, sqloutbox.LayoutRecord))
+			}
+
+			for _, outbox := range outboxes {
+				o.must(outbox.MySQL().Insert(o.Context(), o.db, omnibus.Record{Topic: "orders", Key: []byte(outbox)}))
+			}
+			for _, outbox := range outboxes {
+				if keys := o.count(string(outbox) + "_keys"); keys != 1 {
+					o.Errorf("%s_keys has %d keys, want 1", outbox, keys)
+				}
+			}
+			if triggers := o.count(`information_schema.triggers where trigger_schema = database()`); triggers != len(outboxes) {
+				o.Errorf("there are %d triggers, want %d", triggers, len(outboxes))
+			}
+		})
+	}
+}
+
 func (o *myOutbox) testKeySweep() {
 	o.create()
 	var records []omnibus.Record

@@ -190,6 +190,8 @@ func TestMySQL(t *testing.T) {
 			"the order is saved":                   (*myOutbox).testSavedOrder,
 			"init without a privilege":             (*myOutbox).testInitWithoutPrivilege,
 			"init beside a long transaction":       (*myOutbox).testInitBesideTransaction,
+			"init again beside a transaction":      (*myOutbox).testInitAgain,
+			"init after a rename":                  (*myOutbox).testInitAfterRename,
 			"keys are swept":                       (*myOutbox).testKeySweep,
 			"stored samples":                       (*myOutbox).testSamples,
 			"init rejects another layout":          (*myOutbox).testWrongLayout,
