@@ -27,6 +27,7 @@ type sourceColumn struct {
 	primaryPlace int    // from 1 on, or 0 if it is not in the primary key
 	// MySQL needs these.
 	dataType, charset string
+	zerofill          bool
 }
 
 // ErrBackfillSource means that the table of a backfill does not exist, lacks the column of the key or a primary key, or cannot be read
@@ -127,7 +128,7 @@ func openBackfillTarget(ctx context.Context, l *lease, d backfillDialect, s *bac
 			names = append(names, d.quoteName(c.name))
 		}
 	}
-	if name := missingColumn(layoutNames(t.columns), layout.key, layout.value); name != "" {
+	if name := missingColumn(eventColumnNames(t.columns), layout.key, layout.value); name != "" {
 		return t, fmt.Errorf("a backfill cannot write the column %s of %s: give omnibus relay init its --key-column and --payload-column", name, l.Table)
 	}
 	t.insertInto = l.expandSQL(`insert into {table} (`) + strings.Join(names, ", ") + `) `
@@ -141,7 +142,7 @@ func openBackfillTarget(ctx context.Context, l *lease, d backfillDialect, s *bac
 	return t, err
 }
 
-func layoutNames(columns []eventColumn) []string {
+func eventColumnNames(columns []eventColumn) []string {
 	names := []string{}
 	for _, c := range columns {
 		names = append(names, c.name)

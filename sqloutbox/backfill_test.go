@@ -28,11 +28,13 @@ func TestBackfill(t *testing.T) {
 	runAll := func(t *testing.T, open func(*testing.T) backfillDatabase) {
 		for name, test := range map[string]func(backfillDatabase){
 			"rows become JSON":           backfillDatabase.testJSON,
+			"MySQL's own types":          backfillDatabase.testMySQLTypes,
 			"each kind of primary key":   backfillDatabase.testPrimaryKeys,
 			"the user's names and SQL":   backfillDatabase.testNamesAndSQL,
 			"Debezium's layout":          backfillDatabase.testDebezium,
 			"it runs once":               backfillDatabase.testOnce,
 			"it waits for a writer":      backfillDatabase.testWriter,
+			"it locks the event's key":   backfillDatabase.testKeyOfOtherType,
 			"it waits for the relay":     backfillDatabase.testBacklog,
 			"the manual's privileges":    backfillDatabase.testPrivileges,
 			"what it cannot do is named": backfillDatabase.testErrors,
@@ -137,6 +139,23 @@ func (d backfillDatabase) testJSON() {
 	}
 	if want := `{9007199254740993 Zoë "Z" ` + d.pick(`\x6162`, "YWI=") + ` 1.5 [1] <nil>}`; fmt.Sprint(got) != want || key != got.Name {
 		d.Errorf("the event is %s: %s, want %s", key, value, want)
+	}
+}
+
+// MariaDB would write the numbers with leading zeros, which is not JSON. MySQL would write the duration as a time of day.
+func (d backfillDatabase) testMySQLTypes() {
+	if d.mysql == nil {
+		d.Skip("Postgres has none of these")
+	}
+	d.create()
+	d.exec(`create table orders (id int(6) zerofill primary key, price decimal(8,2) zerofill, built year, took time)`,
+		`insert into orders values (42, 1.5, 0, '100:30:00')`)
+	d.backfill(sqloutbox.BackfillOptions{From: "orders", Topic: "orders", Key: "id"})
+
+	_, value, _ := strings.Cut(d.events("omnibus_outbox")[0], "=")
+	var got map[string]any
+	if err := json.Unmarshal([]byte(value), &got); err != nil || fmt.Sprint(got) != "map[built:0 id:42 price:1.5 took:100:30:00]" {
+		d.Errorf("the value is %s (%v)", value, err)
 	}
 }
 
@@ -304,6 +323,28 @@ func (d backfillDatabase) testWriter() {
 		events := slices.DeleteFunc(d.events("omnibus_outbox"), func(e string) bool { return !strings.HasPrefix(e, "20=") })
 		if len(events) != 2 || events[1] != "20=paid" || d.count("omnibus_outbox") != 41 {
 			d.Errorf("round %d: the order has the events %q, of %d", round, events, d.count("omnibus_outbox"))
+		}
+	}
+}
+
+// The key has other bytes in its table than in the outbox. If only the trigger locked the right one, it would wait while the
+// backfill holds the row, and deadlock with a writer.
+func (d backfillDatabase) testKeyOfOtherType() {
+	if d.mysql == nil {
+		d.Skip("in Postgres, an event locks nothing")
+	}
+	keys := map[string]string{"varchar(9) charset latin1": "Zoë"}
+	if d.mysql.server.IsMariaDB() {
+		keys["uuid"] = "123e4567-e89b-12d3-a456-426614174000"
+	}
+	d.createWith(debeziumOrders)
+
+	for column, key := range keys {
+		d.exec(`drop table if exists orders`, `delete from omnibus_outbox_backfill`, `delete from omnibus_outbox_keys`,
+			`create table orders (id `+column+` primary key, state text)`, `insert into orders values ('`+key+`', '1')`)
+		d.backfill(allOrders)
+		if locked := d.count("omnibus_outbox_keys"); locked != 1 {
+			d.Errorf("%s: the backfill and the trigger have locked %d keys, want the same one", column, locked)
 		}
 	}
 }

@@ -38,8 +38,8 @@ func (mysql) describeSource(ctx context.Context, l *lease, table Table) (*backfi
 			members = append(members, fmt.Sprintf(`_utf8mb4 x'%x', %s`, c.name, mysqlJSONValue(c)))
 		}
 		return nil
-	}, []any{&c.name, &c.dataType, &c.charset, &invisible, &c.primaryPlace},
-		`select column_name, data_type, coalesce(character_set_name, ''), lower(extra) like '%invisible%', coalesce((
+	}, []any{&c.name, &c.dataType, &c.charset, &c.zerofill, &invisible, &c.primaryPlace},
+		`select column_name, data_type, coalesce(character_set_name, ''), column_type like '%zerofill', lower(extra) like '%invisible%', coalesce((
 			select seq_in_index from information_schema.statistics s
 			where `+tableCondition+` and index_name = 'PRIMARY' and s.column_name = c.column_name), 0)
 		from information_schema.columns c where `+tableCondition+` order by ordinal_position`, table.schemaArgs("")...)
@@ -56,15 +56,17 @@ var (
 	mysqlNumberTypes = []string{"tinyint", "smallint", "mediumint", "int", "bigint", "decimal", "float", "double", "year", "bit", "enum", "set"}
 )
 
-// mysqlJSONValue returns the expression for a column in a JSON object. MariaDB would put bytes there as they are.
+// mysqlJSONValue returns the expression for a column in a JSON object. MariaDB would put bytes and leading zeros there as they are.
 func mysqlJSONValue(c sourceColumn) string {
 	switch {
 	case slices.Contains(mysqlByteTypes, c.dataType):
 		return `convert(replace(to_base64(` + c.quoted + `), char(10), '') using utf8mb4)`
 	case slices.Contains(mysqlGeometryTypes, c.dataType):
 		return `convert(st_astext(` + c.quoted + `) using utf8mb4)`
-	case c.dataType == "bit":
+	case c.dataType == "bit", c.dataType == "year", c.zerofill:
 		return c.quoted + ` + 0`
+	case c.dataType == "time": // MySQL would drop the whole days of a duration
+		return `convert(` + c.quoted + ` using utf8mb4)`
 	case c.charset != "" && c.charset != "utf8mb4":
 		return `convert(` + c.quoted + ` using utf8mb4)`
 	}
@@ -76,12 +78,16 @@ func (d mysql) lockedKeyHash(ctx context.Context, l *lease, k lockedKey, columns
 		return "", err
 	}
 
+	// The trigger hashes the bytes that the outbox stores, which need not be those of the source.
 	contentOf := func(name string) string {
 		i := slices.IndexFunc(columns, func(c eventColumn) bool { return strings.EqualFold(c.name, name) })
-		if i < 0 {
+		switch {
+		case i < 0:
 			return "null"
+		case columns[i].charset == "":
+			return columns[i].expression
 		}
-		return columns[i].expression
+		return `convert(` + columns[i].expression + ` using ` + columns[i].charset + `)`
 	}
 	return `if(` + contentOf(k.key) + ` is null, null, hex(` + k.hash(contentOf) + `))`, nil
 }

@@ -163,7 +163,8 @@ func (mysql) addAutoIncrementColumn(ctx context.Context, l *lease) error {
 }
 
 func (mysql) outboxColumns(ctx context.Context, l *lease, tx querier) ([]tableColumn, error) {
-	return queryTableColumns(ctx, l, tx, `select column_name, '', data_type like '%binary' or data_type like '%blob',
+	return queryTableColumns(ctx, l, tx, `select column_name, '', coalesce(character_set_name, ''),
+			data_type like '%binary' or data_type like '%blob',
 			data_type in ('date', 'datetime', 'timestamp'), is_nullable = 'NO' and column_default is null, extra like '%auto_increment%'
 		from information_schema.columns where `+tableCondition+` and coalesce(generation_expression, '') = ''`, l.schemaArgs("")...)
 }

@@ -114,7 +114,7 @@ func (d postgres) createDebezium(ctx context.Context, l *lease, settings, saved 
 
 func (postgres) outboxColumns(ctx context.Context, l *lease, tx querier) ([]tableColumn, error) {
 	return queryTableColumns(ctx, l, tx, `select attname::text,
-			case when 'bytea'::regtype in (t.oid, typbasetype) then '::bytea' else '::text::' || format_type(atttypid, atttypmod) end,
+			case when 'bytea'::regtype in (t.oid, typbasetype) then '::bytea' else '::text::' || format_type(atttypid, atttypmod) end, '',
 			'bytea'::regtype in (t.oid, typbasetype), typcategory = 'D', attnotnull and not atthasdef and attidentity = '', false
 		from pg_attribute join pg_type t on t.oid = atttypid where attrelid = {regclass} and attnum > 0 and attgenerated = ''`)
 }

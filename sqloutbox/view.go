@@ -139,6 +139,7 @@ func guardWarning(ctx context.Context, q *queue, g guard, on connection) (string
 type tableColumn struct {
 	name         string
 	cast         string // follows a parameter for the column
+	charset      string // only in MySQL, for text
 	binary, time bool
 	required     bool // it has no default, and must not be null
 	serial       bool // it has the ids of the relay, and may have those of the events too
@@ -149,7 +150,7 @@ func queryTableColumns(ctx context.Context, l *lease, tx querier, query string, 
 	err = l.query(ctx, tx, func() error {
 		columns = append(columns, c)
 		return nil
-	}, []any{&c.name, &c.cast, &c.binary, &c.time, &c.required, &c.serial}, query, args...)
+	}, []any{&c.name, &c.cast, &c.charset, &c.binary, &c.time, &c.required, &c.serial}, query, args...)
 	return columns, err
 }
 
