@@ -80,7 +80,6 @@ func (s *protobufSchema) print() (text string, same bool) {
 	return text, err == nil && again.CanonicalForm() == s.CanonicalForm()
 }
 
-
 // compile links the main file with its imports. It reads nothing from the disk.
 func compile(imports map[string]protocompile.SearchResult) (linker.File, error) {
 	find := func(path string) (protocompile.SearchResult, error) {
