@@ -127,7 +127,7 @@ func tuneForCopy(config *omnibus.Config, messageBytesMax int64) {
 func (t *topicSource) mustCompress() bool {
 	isFlag := func(s connect.Setting) bool { return s.Name == "compression.type" }
 	isChosen := t.to.config.Compression != omnibus.CompressionNone || slices.ContainsFunc(t.to.settings, isFlag)
-	return !isChosen && !t.config.IsBackup && t.job.HasSizeLimit()
+	return !isChosen && !t.config.IsBackup && t.job.MayHaveSizeLimit()
 }
 
 func (t *topicSource) read(ctx context.Context) {

@@ -167,9 +167,9 @@ func (j *Job) MessageBytesMax() (highest int64) {
 	return highest
 }
 
-// HasSizeLimit reports whether a source keeps only some number of bytes.
-func (j *Job) HasSizeLimit() bool {
-	return slices.ContainsFunc(j.topics, func(c *topicCopy) bool {
+// MayHaveSizeLimit reports whether a source keeps only some number of bytes, or such a topic could join.
+func (j *Job) MayHaveSizeLimit() bool {
+	return j.takesNewTopics() || slices.ContainsFunc(j.topics, func(c *topicCopy) bool {
 		settings := c.sourceSettings.All
 		return numberIn(settings, "retention.bytes") > 0 && strings.Contains(settings["cleanup.policy"], "delete")
 	})
@@ -196,7 +196,7 @@ func (j *Job) Plan(ctx context.Context) error {
 	}
 	j.isPlanned.Store(true)
 
-	if j.config.Follow && len(j.config.Topics) > 0 {
+	if j.takesNewTopics() {
 		j.startJoining(ctx)
 	}
 	return nil

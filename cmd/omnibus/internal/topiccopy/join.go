@@ -9,6 +9,8 @@ import (
 // joinInterval is how often a followed copy looks for new topics.
 const joinInterval = 5 * time.Second
 
+func (j *Job) takesNewTopics() bool { return j.config.Follow && len(j.config.Topics) > 0 }
+
 // startJoining plans the topics that match later. Next begins them. Each has a goroutine, so that none waits for another.
 func (j *Job) startJoining(ctx context.Context) {
 	ctx, j.stopBackground = context.WithCancel(ctx)
