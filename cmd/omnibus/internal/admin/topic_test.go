@@ -209,7 +209,7 @@ func TestMistakesAreUsage(t *testing.T) {
 		{[]string{"describe", strings.Repeat("x", 250), "-b", "x:1"}, "invalid topic name"},
 		{[]string{"create", "x", "-b", "x:1", "--partitions", "0"}, "--partitions is 0, want 1"},
 		{[]string{"create", "x", "-b", "x:1", "--replication-factor", "70000"}, "--replication-factor is 70000"},
-		{[]string{"create", "x", "-b", "x:1", "--config", "a/b=c"}, "a/b=c: no such file"},
+		{[]string{"create", "x", "-b", "x:1", "--config", "a/b=c"}, "a/b…: no such file"},
 		{[]string{"create", "x", "-b", "x:1", "--config", "one", "--config", "two"}, "two files were given, one and two"},
 		{[]string{"list", "-b", "x:1", "-o", "xml"}, `--output is "xml"`},
 		{[]string{"nonsense"}, "nonsense"},
