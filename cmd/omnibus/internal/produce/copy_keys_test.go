@@ -66,13 +66,13 @@ func TestCopy_DoesNotHashTheKeysOfASourceThatHasGrown(t *testing.T) {
 	p := newCopyPair(t, 3, nil)
 	p.writeKeys(partitioner.SchemeJava, 3, "old")
 	p.from.AddPartitions("t", 1)
-	p.writer = clientOf(t, p.from)
-	p.writeKeys(partitioner.SchemeJava, 4, "new")
 	p.to.CreateTopic("t", 5, nil)
 
 	p.copy(cli.ExitUsage, nil, "give the target the source's 4 partitions")
 	p.wantValues()
 
+	p.writer = clientOf(t, p.from)
+	p.writeKeys(partitioner.SchemeJava, 4, "new")
 	p.copy(cli.ExitOK, []string{"--keep-partition"})
 	p.wantValues(journaledValues(p.from, "t")...)
 }
