@@ -30,13 +30,14 @@ func TestTheWholeMove(t *testing.T) {
 	brokerKills := max(kills/5, 2)
 
 	// Only the source compacts, so that the two sides differ as much as they can.
-	source := startCluster(t, number(t, "OMNIBUS_TEST_NODES", 1), kafkatest.Property("log.cleaner.backoff.ms", "500"))
-	target := startCluster(t, 1, kafkatest.Property("log.cleaner.backoff.ms", "86400000"))
+	heap := kafkatest.JVMFlags("-Xms512m", "-Xmx2g")
+	source := startCluster(t, number(t, "OMNIBUS_TEST_NODES", 1), heap, kafkatest.Property("log.cleaner.backoff.ms", "500"))
+	target := startCluster(t, 1, heap, kafkatest.Property("log.cleaner.backoff.ms", "86400000"))
 	random := rand.New(rand.NewPCG(testutil.Seed(t), 0))
 	m := newMove(t, newShop(t, source, number(t, "OMNIBUS_TEST_TOPICS", 12), random), target)
 
-	share := records/(kills+brokerKills+1) + 1
-	m.shop.add(share)
+	share := records*9/10/(kills+brokerKills) + 1
+	m.shop.add(records / 10)
 	m.read(source, "billing", eventTopics, 0.5)
 	m.read(source, "cache", compactedTopics, 0.1)
 	m.run("--dry-run").expectSuccess(t)
@@ -48,7 +49,7 @@ func TestTheWholeMove(t *testing.T) {
 	random.Shuffle(len(steps), func(i, j int) { steps[i], steps[j] = steps[j], steps[i] })
 	for i, step := range steps {
 		step(share)
-		t.Logf("%d of %d kills", i+1, len(steps))
+		t.Logf("%d of %d kills, at %s", i+1, len(steps), time.Now().Format(time.TimeOnly))
 	}
 
 	m.read(source, "billing", eventTopics, 0.6)
@@ -117,7 +118,7 @@ func (m *move) run(flag string) *process {
 
 // killCommand kills the copy while it has new records. A quarter of the kills come while it starts and recovers.
 func (m *move) killCommand(records int) {
-	m.shop.add(records)
+	m.shop.addToSome(records)
 	before, _ := m.target.size(m.t.Context(), "audit")
 	p := m.start("--follow")
 
@@ -138,7 +139,7 @@ func (m *move) killCommand(records int) {
 
 // killBroker kills a broker while the copy has new records. The same process must then catch up.
 func (m *move) killBroker(side cluster, records int) {
-	m.shop.add(records)
+	m.shop.addToSome(records)
 	p := m.start("--follow")
 	m.waitUntil(p, "the copy has begun", func(h health) bool { return h.Behind != nil })
 
@@ -146,7 +147,7 @@ func (m *move) killBroker(side cluster, records int) {
 	node.Kill()
 	node.Start()
 	side.WaitReady()
-	for _, topic := range m.shop.topics {
+	for _, topic := range m.shop.allTopics() {
 		side.WaitInSync(topic)
 	}
 
@@ -197,7 +198,7 @@ func (m *move) expectVerified() {
 	p.expectSuccess(m.t)
 
 	summary := p.stderr.String()
-	want := fmt.Sprintf("of %d topics, with", len(m.shop.topics))
+	want := fmt.Sprintf("of %d topics, with", len(m.shop.allTopics()))
 	if !strings.Contains(summary, want) || strings.Contains(summary, "after the copy's position") {
 		m.t.Errorf("--verify has not covered all: %s", summary)
 	}

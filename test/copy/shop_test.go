@@ -53,8 +53,22 @@ func newShop(t *testing.T, c cluster, topics int, random *rand.Rand) *shop {
 	c.createTopics(t, nil, s.events...)
 	c.createTopics(t, map[string]*string{"cleanup.policy": new("compact"), "segment.ms": new("2000"), "min.cleanable.dirty.ratio": new("0")}, s.compacted...)
 
-	s.recordWriter = &recordWriter{t: t, cluster: c, topics: slices.Concat(s.events, s.compacted), random: random, adjust: s.adjust}
+	s.recordWriter = &recordWriter{t: t, cluster: c, topics: s.allTopics(), random: random, adjust: s.adjust}
 	return s
+}
+
+func (s *shop) allTopics() []string { return slices.Concat(s.events, s.compacted) }
+
+// addToSome writes to audit and a few other topics. A transaction over thousands of partitions would take most of the test's time.
+func (s *shop) addToSome(records int) {
+	const othersMax = 19
+
+	s.topics = s.allTopics()
+	others := s.topics[1:]
+	s.random.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
+	s.topics = s.topics[:1+min(len(others), othersMax)]
+
+	s.add(records)
 }
 
 func (c cluster) createTopics(t *testing.T, settings map[string]*string, topics ...string) {
