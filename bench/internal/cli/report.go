@@ -30,7 +30,7 @@ type reportSection struct {
 	span, within  time.Duration
 }
 
-// full takes about an hour, quick about 3, on an idle machine with two cores. Where CPU time counts, all clients run all
+// full takes about two hours, quick about 3, on an idle machine with two cores. Where CPU time counts, all clients run all
 // rounds: a single cold round could choose the wrong rival.
 func full() reportPlan {
 	return reportPlan{

@@ -48,23 +48,32 @@ func omnibusConfig(w workload.Workload) (omnibus.Config, error) {
 	if w.Defaults || w.Strain != nil {
 		return omnibus.Config{}, nil
 	}
-	if w.Network != nil { // users do not tune for their network profile
-		acks := map[string]omnibus.Acks{"": omnibus.AcksAll, "1": omnibus.AcksLeader, "0": omnibus.AcksNone}[w.Acks]
-		return omnibus.Config{BufferBytes: int64(w.BufferBytes), BatchBytes: w.BatchBytes, Acks: acks}, nil
+
+	config := omnibus.Config{
+		BufferBytes: int64(w.BufferBytes),
+		Acks:        map[string]omnibus.Acks{"": omnibus.AcksAll, "1": omnibus.AcksLeader, "0": omnibus.AcksNone}[w.Acks],
 	}
+	if w.Transaction > 0 {
+		config.TransactionalID = fmt.Sprint("bench-omnibus-", time.Now().UnixNano())
+	}
+	if w.Network != nil { // users do not tune for their network profile
+		config.BatchBytes = w.BatchBytes
+		return config, nil
+	}
+
 	codec, ok := map[string]omnibus.Compression{
 		"none": omnibus.CompressionNone, "lz4": omnibus.CompressionLZ4, "zstd": omnibus.CompressionZstd,
 	}[w.Codec]
 	if !ok {
 		return omnibus.Config{}, fmt.Errorf("codec %q is not known", w.Codec)
 	}
-	config := omnibus.Config{
-		Compression: codec,
-		Linger:      w.Linger, BatchBytes: BatchBytes, BatchBytesMax: BatchBytes, MaxRequestBytes: RequestBytes(w), MaxInFlight: InFlight, BufferBytes: int64(w.BufferBytes),
-	}
-	if w.Transaction > 0 {
-		config.TransactionalID = fmt.Sprint("bench-omnibus-", time.Now().UnixNano())
-	}
+	config.Compression = codec
+	config.BatchBytes = BatchBytes
+	config.BatchBytesMax = BatchBytes
+	config.MaxRequestBytes = RequestBytes(w)
+	config.MaxInFlight = InFlight
+
+	config.Linger = w.Linger
 	if w.Linger == 0 {
 		config.Linger = omnibus.None
 	}

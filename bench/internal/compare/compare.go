@@ -80,7 +80,8 @@ func (r *planRun) runRound(ctx context.Context, clients func(workload.Workload) 
 		return
 	}
 	for _, w := range r.plan.Workloads {
-		if !w.Network.IsMostlyIdle() {
+		hasEnoughRounds := w.IsRankedByP99() && r.number > r.plan.Rounds // its runs are long, so one pair will do
+		if !w.Network.IsMostlyIdle() && !hasEnoughRounds {
 			r.runWorkload(ctx, w, clients(w))
 		}
 	}

@@ -41,7 +41,7 @@ func (r Run) recordCount(rate float64) int {
 	if r.Records > 0 {
 		return r.Records
 	}
-	if r.Workload.Network != nil {
+	if r.Workload.Network != nil || r.Workload.IsRankedByP99() {
 		return r.Workload.Records
 	}
 	least := int(float64(r.Workload.Records) * float64(r.Span) / float64(spanOfAll))

@@ -17,7 +17,7 @@ func (p *page) writeNetworkResults() {
 	}
 	p.writeLine("## On slow networks\n")
 	p.writeLine("The link has high latency, packet loss, low bandwidth or an outage. Figures are MB/s, 0 if no record was acknowledged; in Z, seconds from the end of the outage")
-	p.writeLine("until records arrive. The ratio is %s's time divided by the best rival's.\n", p.ours)
+	p.writeLine("until records arrive; in K8, milliseconds for a transaction. The ratio is %s's time divided by the best rival's.\n", p.ours)
 	var clients []string
 	columns := []string{"", "workload"}
 	for _, c := range p.Candidates {
@@ -35,8 +35,8 @@ func (p *page) writeNetworkResults() {
 	}
 	p.writeLine("\nFigures are medians over the rounds, without a warm-up. Records have 1 KiB and go to %d partitions unless the title says otherwise; in Z,", workload.NetworkPartitions)
 	p.writeLine("100 small records per second. Each client has %d MiB for records. %s keeps its other defaults, and the rivals have [the usual settings](#how-it-was-measured).", workload.NetworkBufferBytes>>20, p.ours)
-	p.writeLine("K1 to K7 go to one node of Kafka with its default socket buffers of 100 KiB. The other rows go to the broker that acknowledges at once, whose")
-	p.writeLine("buffers Linux tunes, as with `socket.receive.buffer.bytes=-1`. A run ends after 10 s at the latest in P to T, and after 20 s in K1 to K7.")
+	p.writeLine("K1 to K8 go to one node of Kafka with its default socket buffers of 100 KiB. The other rows go to the broker that acknowledges at once, whose")
+	p.writeLine("buffers Linux tunes, as with `socket.receive.buffer.bytes=-1`. A run ends after 10 s at the latest in P to T, and after 20 s in K1 to K8.")
 	p.writeLine("Z ignores records that timed out. The emulated link delays and drops IP packets of 9,000 bytes (bench/internal/netem);")
 	p.writeLine("%s.\n", p.Machine.TCP)
 }
@@ -60,6 +60,9 @@ func (p *page) networkCell(name string, w workload.Workload) string {
 	figure := fmt.Sprintf("%.3g", s.RateMedian*float64(w.ValueBytes)/1e6)
 	if w.Network.Outage > 0 {
 		figure = fmt.Sprintf("%.2f", s.Resumed.Seconds())
+	}
+	if w.Transaction > 0 {
+		figure = fmt.Sprintf("%.0f", 1000*float64(w.Transaction)/s.RateMedian)
 	}
 	switch {
 	case !ok:

@@ -20,7 +20,7 @@ func (p *page) writeStrainResults() {
 	p.writeLine("The other rows go to a mock. It takes a connection's requests in turn, as Kafka does, or at once, as some proxies do.")
 	p.writeLine("Every client has its defaults, but acks=all. With one request in flight, the rivals have [the usual settings](#how-it-was-measured) instead,")
 	p.writeLine("and franz-go has no idempotence. kafka-go then has a connection for each request.\n")
-	p.writeLine("Figures are medians over the rounds. The ratio is %s's time divided by that of the best rival in the row.\n", p.ours)
+	p.writeLine("Runs at a fixed rate last 30 s. Figures are medians over the rounds. The ratio is %s's time divided by that of the best rival in the row.\n", p.ours)
 
 	clients := slices.DeleteFunc(slices.Clone(p.Candidates), func(c compare.Candidate) bool {
 		return client.IsReference(c.Name) || c.Missing != ""

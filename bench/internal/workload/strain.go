@@ -21,8 +21,8 @@ const NodeDelay = 4 * time.Millisecond
 
 // strainWorkloads returns the loads of a service whose brokers are slow.
 func strainWorkloads() []Workload {
-	const rate, callers = 1500, 64
-	paced := Workload{Title: "1,500 records/s", Drive: Paced, Rate: rate, Records: 8 * rate}
+	const rate, seconds, callers = 1500, 30, 64
+	paced := Workload{Title: "1,500 records/s", Drive: Paced, Rate: rate, Records: seconds * rate}
 	waiting := Workload{Title: "64 callers that wait", Drive: Synchronous, Goroutines: callers, Records: 8000}
 
 	var all []Workload

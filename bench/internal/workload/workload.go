@@ -134,6 +134,8 @@ const linger = 5 * time.Millisecond
 func All() []Workload {
 	all := []Workload{
 		{ID: "A", Title: "100 B", ValueBytes: 100, Records: 4_000_000},
+		{ID: "A1", Title: "100 B, acks=1", ValueBytes: 100, Acks: "1", Records: 4_000_000},
+		{ID: "A2", Title: "100 B, acks=0", ValueBytes: 100, Acks: "0", Records: 4_000_000},
 		{ID: "B", Title: "100 B keyed", ValueBytes: 100, Keyed: true, Records: 3_000_000},
 		{ID: "B1", Title: "100 B keyed, a closure for each record", ValueBytes: 100, Keyed: true, Closures: true, Records: 1_000_000},
 		{ID: "C", Title: "1 KiB JSON keyed, lz4", ValueBytes: 1 << 10, Keyed: true, JSON: true, Codec: "lz4", Records: 300_000},
@@ -142,6 +144,8 @@ func All() []Workload {
 		{ID: "F", Title: "100 B, 8 goroutines", ValueBytes: 100, Goroutines: 8, Records: 4_000_000},
 		{ID: "G", Title: "16 B", ValueBytes: 16, Records: 5_000_000},
 		{ID: "H", Title: "10 KiB", ValueBytes: 10 << 10, Records: 200_000},
+		{ID: "H1", Title: "10 KiB, acks=1", ValueBytes: 10 << 10, Acks: "1", Records: 200_000},
+		{ID: "H2", Title: "10 KiB, acks=0", ValueBytes: 10 << 10, Acks: "0", Records: 200_000},
 		{ID: "I", Title: "100 B keyed, 10,000 partitions in 100 topics", ValueBytes: 100, Keyed: true, Topics: 100, Partitions: 100, Records: 1_000_000},
 		{ID: "I1", Title: "10,000 partitions, 64 goroutines", ValueBytes: 100, Keyed: true, Topics: 100, Partitions: 100, Goroutines: 64, Records: 1_000_000},
 		{ID: "J", Title: "1 KiB JSON keyed, everyone's defaults", ValueBytes: 1 << 10, Keyed: true, JSON: true, Defaults: true, Records: 500_000},
@@ -225,6 +229,7 @@ func networkWorkloads() []Workload {
 		{Title: "30 MB keyed, batch.size 1 MiB", Records: 30 * mb, Keyed: true, BatchBytes: 1 << 20},
 		{Title: "30 MB", Records: 30 * mb},
 		{Title: "30 MB, batch.size 1 MiB", Records: 30 * mb, BatchBytes: 1 << 20},
+		{Title: "transactions of 10", Records: 300, Keyed: true, Transaction: 10},
 	} {
 		w.ID, w.Title, w.ValueBytes, w.Kafka, w.Network = fmt.Sprint("K", i+1), "Kafka, 100 ms: "+w.Title, 1<<10, true, farKafka
 		all = append(all, w)
@@ -274,6 +279,10 @@ func (w *Workload) setDefaults() {
 func (w *Workload) RankedByCPU() bool {
 	return w.UsesIdealBroker() && !w.Steady
 }
+
+// IsRankedByP99 reports whether the tail of the latency counts. A run then has all of Records, because in a short one a single
+// slow moment would decide it.
+func (w *Workload) IsRankedByP99() bool { return w.Strain != nil && w.Drive == Paced }
 
 // UsesIdealBroker reports whether the load goes to a broker that is near, and responds at once.
 func (w *Workload) UsesIdealBroker() bool { return !w.Kafka && w.Network == nil && w.Strain == nil }
