@@ -32,7 +32,7 @@
 //   - The producer closes.
 //
 // A request also takes batches that would leave soon anyway (piggyback; see addLingeringBatches). A request that would only wait at the
-// broker waits in the producer instead, unless a batch is full (pace.go). For distant brokers, requests grow (window.go), and a
+// broker waits in the producer instead, unless a batch is full (pace.go, gather.go). For distant brokers, requests grow (window.go), and a
 // broker may get more connections (connections.go).
 //
 // # Sequences

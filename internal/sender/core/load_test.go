@@ -23,8 +23,9 @@ type load struct {
 	broker timedBroker
 	random *rand.Rand
 
-	rate       int // records per second that arrive at random moments
-	callers    int // or goroutines that each wait for their record
+	rate       int  // records per second that arrive at random moments
+	callers    int  // or goroutines that each wait for their record
+	isAwaited  bool // a new caller waits for each record of rate
 	valueBytes int
 
 	arrivals  []time.Duration // when the next records come, in order
@@ -141,7 +142,7 @@ func (l *load) arrive() {
 	partitions := l.topics[0].acc.Partitions()
 	part := partitions[l.random.IntN(len(partitions))]
 	entry := recordbatch.Entry{Record: recordbatch.Record{Value: make([]byte, l.valueBytes)}, Timestamp: l.now.Milliseconds()}
-	if _, err := l.acc.Append(l.t.Context(), part.Topic, &entry, &accumulator.AppendOptions{Partition: part, Waiter: l.callers > 0}); err != nil {
+	if _, err := l.acc.Append(l.t.Context(), part.Topic, &entry, &accumulator.AppendOptions{Partition: part, Waiter: l.callers > 0 || l.isAwaited}); err != nil {
 		l.t.Fatal(err)
 	}
 	p := l.core.Partition(part)

@@ -2,6 +2,7 @@ package core
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 )
@@ -23,6 +24,12 @@ func withSlots(t *testing.T, slots int, broker timedBroker, start func(*load) *l
 func steadily(l *load) *load { return l.atRate(500) }
 
 func waiting(l *load) *load { return l.fromCallers(64) }
+
+// passingBy has callers that wait for one record each, and do not come back.
+func passingBy(l *load) *load {
+	l.isAwaited = true
+	return l.atRate(500)
+}
 
 func requireAtMost(t *testing.T, what string, got, limit time.Duration) {
 	t.Helper()
@@ -64,6 +71,45 @@ func TestABrokerThatWorksOnRequestsAtOnceGetsThemAll(t *testing.T) {
 			})
 		}
 	}
+}
+
+// A measurement lets the requests drain, which makes some records wait a whole round trip.
+func TestABrokerThatWorksOnRequestsAtOnceIsNotMeasuredAgain(t *testing.T) {
+	broker := timedBroker{way: 40 * ms, jitter: 0.05}
+	got := withSlots(t, 5, broker, steadily)
+	requireAtMost(t, "the longest latency", slices.Max(got.latencies), broker.way*14/10)
+}
+
+// Otherwise they would form two groups, and each would take two turns.
+func TestCallersThatComeBackShareOneRequest(t *testing.T) {
+	for _, broker := range []timedBroker{{nearby, 10 * ms, 0.05}, {nearby, 16 * ms, 0.7}} {
+		got := withSlots(t, 5, broker, waiting)
+		requireAtMost(t, fmt.Sprint("the median at ", broker.turn), got.percentile(50), broker.turn*12/10)
+	}
+}
+
+// Without any wait, a record needs half a turn until its request leaves, and then the way and a turn.
+func TestNoRequestWaitsForCallersThatDoNotComeBack(t *testing.T) {
+	broker := timedBroker{way: nearby, turn: 10 * ms, jitter: 0.05}
+	got := withSlots(t, 5, broker, passingBy)
+
+	if possible := loadSpan; got.requests < possible*99/100 {
+		t.Errorf("%d requests in the time for %d", got.requests, possible)
+	}
+	requireAtMost(t, "the 99th percentile", got.percentile(99), broker.turn*22/10) // a measurement that follows late lets a request wait
+}
+
+// With the way a small part of the turn, and turns that vary, a request that left before the response would often wait at the broker.
+func TestNoRequestLeavesJustBeforeAResponse(t *testing.T) {
+	broker := timedBroker{way: nearby, turn: 40 * ms, jitter: 0.5}
+	got := withSlots(t, 5, broker, passingBy)
+	requireAtMost(t, "the median", got.percentile(50), broker.turn*16/10)
+}
+
+func TestALoneRequestThatIsSlowByChanceDoesNotHideTheQueue(t *testing.T) {
+	broker := timedBroker{way: 40 * ms, turn: 20 * ms, jitter: 0.1}
+	got := withSlots(t, 5, broker, waiting)
+	requireAtMost(t, "the median", got.percentile(50), broker.way+broker.turn*3/2)
 }
 
 func TestThePaceFollowsABrokerThatChanges(t *testing.T) {
@@ -160,7 +206,7 @@ func TestTheLastSlotOfAFarBrokerWaitsForCallersToFillTheFreedMemory(t *testing.T
 			continue
 		}
 		lastSlots++
-		if waited := l.now - n.window.lastResponseAt; waited < way/20 {
+		if waited := l.now - n.pace.lastResponseAt; waited < way/20 {
 			t.Fatalf("the last slot was spent %v after a response", waited)
 		}
 	}

@@ -476,7 +476,7 @@ func (s *script) take(c *command) *Request {
 	n := c.number("r", 0)
 	r := s.sent[n]
 	if r == nil {
-		s.t.Fatalf("%s: no such request", c.line)
+		s.t.Fatalf("%s: no such request, after\n%s", c.line, &s.out)
 	}
 	delete(s.sent, n)
 	delete(s.numbers, r)

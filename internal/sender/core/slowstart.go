@@ -37,7 +37,7 @@ func (o *slowStart) countResponse(r *Request) {
 // inSlowStart reports whether the node is in its slow start, is known to be far away, and takes only small requests.
 func (c *Core) inSlowStart(n *Node) bool {
 	isNew := n.slowStart.responses < slowStartResponses
-	isDistant := max(n.RTT, n.window.lastLatency) >= HighRTT
+	isDistant := max(n.RTT, n.pace.lastLatency) >= HighRTT
 	return isNew && isDistant && c.isThrottledByInFlightLimit(n) && !n.inFlightLimit.saturated()
 }
 
@@ -95,16 +95,15 @@ func (c *Core) slowStartWaitDeadline(n *Node) time.Duration {
 	if n.inFlightRequests <= 1 || n.inFlightBatches+n.ready.waiting >= n.slowStart.shares || !c.inSlowStart(n) {
 		return 0
 	}
-	return n.lastDrainAt + max(n.RTT, n.window.lastLatency)/8
+	return n.lastDrainAt + max(n.RTT, n.pace.lastLatency)/8
 }
 
 // slowStartUntil returns until when the next request waits for the other responses of the slow start, or 0.
 func (n *Node) slowStartUntil() time.Duration {
-	w := &n.window
-	departed := w.lastResponseAt - w.lastLatency
-	together := w.lastLatency / 4
+	departed := n.pace.lastResponseAt - n.pace.lastLatency
+	together := n.pace.lastLatency / 4
 	if !n.slowStart.awaited || n.inFlightRequests == 0 || n.lastDrainAt > departed+together {
 		return 0
 	}
-	return w.lastResponseAt + together
+	return n.pace.lastResponseAt + together
 }
