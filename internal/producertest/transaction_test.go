@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/sim"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
@@ -518,4 +519,26 @@ func TestTransactSaysOnceThatTheTransactionWasAborted(t *testing.T) {
 	if !ok || errors.As(aborted.Err, new(*omnibus.AbortedError)) {
 		t.Errorf("%v", err)
 	}
+}
+
+// Since KIP-890, leaders can add their partitions themselves.
+func TestATransactionWithADistantClusterTakesTwoRoundTrips(t *testing.T) {
+	const roundTrip = 100 * time.Millisecond
+	inBubble(t, 1, omnibus.Config{TransactionalID: "id"}, func(r *rig) {
+		r.cluster.SetScript(func(sim.Request) sim.ScriptAction { return sim.ScriptAction{Delay: roundTrip} })
+		if err := r.transact(nil, record("first")); err != nil {
+			r.Fatal(err)
+		}
+
+		began := time.Now()
+		if err := r.transact(nil, record("second")); err != nil {
+			r.Fatal(err)
+		}
+		if took := time.Since(began); took >= 3*roundTrip {
+			r.Errorf("it took %v", took)
+		}
+		if seen := seenIn(r.cluster); !slices.Equal(seen, []string{"first", "second"}) {
+			r.Errorf("consumers see %q", seen)
+		}
+	})
 }
