@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sasl"
 
+	"github.com/omnibus-kafka/omnibus/internal/inhouse"
 	"github.com/omnibus-kafka/omnibus/internal/javaconfig"
 )
 
@@ -328,6 +329,9 @@ type Config struct {
 	// unresolved host name, so DNSLookup has no effect. It should return when its context ends. If it has not returned a
 	// second later, the producer abandons the attempt. Default nil. Java: none.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+
+	// Internal has options of the command. It is not for programs, and may change in any release. Default none. Java: none.
+	Internal inhouse.Options
 
 	java *javaconfig.Settings // ssl.*, sasl.* and security.protocol, as given to Set
 	// requireIdempotence is set by enable.idempotence=true. Settings that turn idempotence off are then errors, as in

@@ -13,13 +13,6 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/javaconfig"
 )
 
-func init() {
-	javaconfig.SetHelpers = func(config any, h javaconfig.Helpers) {
-		c := config.(*Config)
-		c.java = c.java.WithHelpers(h)
-	}
-}
-
 // Security returns the TLS configuration and the SASL mechanism for connections to the cluster, so that another client
 // can use them. They combine Config.TLS and Config.SASL with the settings that have Java names. Either is nil if the
 // cluster does not use it. Security reads the files that ssl.* names, and the TLS configuration holds their contents; a
@@ -44,7 +37,7 @@ func Login(mechanism, user, password string) sasl.Mechanism {
 }
 
 func (s *settings) securityConfigInput() *javaconfig.SecurityInput {
-	return &javaconfig.SecurityInput{Settings: s.java, TLS: s.TLS, SASL: s.SASL, Decode: s.KeyStore, Kerberos: s.Kerberos, Cleartext: s.AllowCleartextSecrets}
+	return &javaconfig.SecurityInput{Settings: s.java.WithHelpers(s.Internal.Logins), TLS: s.TLS, SASL: s.SASL, Decode: s.KeyStore, Kerberos: s.Kerberos, Cleartext: s.AllowCleartextSecrets}
 }
 
 // resolveSecurity resolves and checks the security settings, and stores the result in s.connection.

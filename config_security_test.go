@@ -1,12 +1,21 @@
 package omnibus
 
 import (
+	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
@@ -308,5 +317,55 @@ func TestACopyOfAConfigurationHasSettingsOfItsOwn(t *testing.T) {
 	}
 	if got := fmt.Sprint(values(one)); !strings.Contains(got, "security.protocol=SSL") {
 		t.Error("a copy changed the original")
+	}
+}
+
+func TestCloseEndsTheRenewalOfAToken(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for a token to be due")
+	}
+	t.Parallel()
+
+	const life = 10 * time.Second
+	var requests atomic.Int32
+	renewalEnded := make(chan struct{})
+	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if requests.Add(1) == 1 {
+			fmt.Fprintf(w, `{"access_token":"t","expires_in":%.0f}`, life.Seconds())
+			return
+		}
+		io.Copy(io.Discard, r.Body) // only then does the server notice the client's end
+		<-r.Context().Done()
+		close(renewalEnded)
+	}))
+	defer provider.Close()
+
+	config, _, err := ParseProperties(strings.NewReader("bootstrap.servers=127.0.0.1:1\nsecurity.protocol=SASL_SSL\nsasl.mechanism=OAUTHBEARER\n" +
+		"sasl.oauthbearer.token.endpoint.url=" + provider.URL + "\n" +
+		"sasl.oauthbearer.client.credentials.client.id=a\nsasl.oauthbearer.client.credentials.client.secret=b\n"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	config.Logger = slog.New(slog.DiscardHandler)
+	config.Dial = func(context.Context, string, string) (net.Conn, error) { return nil, errors.New("offline") }
+	p, err := Open(t.Context(), config)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	logIn := func(timeout time.Duration) {
+		ctx, cancel := context.WithTimeout(t.Context(), timeout)
+		defer cancel()
+		p.settings.connection.SASL.Authenticate(ctx, "broker") // the second one gives up, and leaves its renewal behind
+	}
+	logIn(life)
+	time.Sleep(life * 8 / 10)
+	logIn(500 * time.Millisecond)
+	p.Close()
+
+	select {
+	case <-renewalEnded:
+	case <-time.After(life): // well below the renewal's own timeout
+		t.Errorf("the renewal still runs, after %d requests", requests.Load())
 	}
 }

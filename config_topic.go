@@ -63,6 +63,14 @@ func (s *settings) codecLevel(codec Compression) int {
 	return 0
 }
 
+// withCodec returns a copy of t with another codec.
+func (s *settings) withCodec(t *topicSettings, codec Compression) *topicSettings {
+	other := *t
+	other.codec = codec
+	other.level = s.codecLevel(codec)
+	return &other
+}
+
 // resolveTopic returns the settings for the named topic, with override applied, and notes about them.
 func (s *settings) resolveTopic(name string, override TopicConfig) (topicSettings, []Note) {
 	t := s.topicDefaults()

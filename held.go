@@ -96,7 +96,7 @@ func (d Delivery) inBatch() (next Delivery, ok bool) {
 func (h *heldRecords) init(ctx context.Context, p *Producer) {
 	s := p.settings
 	h.producer = p
-	h.enabled = !s.HaltOnFailure && s.TransactionalID == "" && s.OutageTimeout <= 0 && p.pipeline.Checkpointer() == nil && pipeline.MayHold(ctx)
+	h.enabled = !s.HaltOnFailure && s.TransactionalID == "" && s.OutageTimeout <= 0 && p.pipeline.Checkpointer() == nil && !s.Internal.NeedsMetadata
 	h.ctx, h.abandon = context.WithCancel(context.WithoutCancel(ctx))
 }
 

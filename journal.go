@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"sync/atomic"
 	"time"
 
@@ -19,12 +18,12 @@ import (
 )
 
 // Journal stores records until Kafka has them. Package journal stores them on disk, package sqloutbox in a database
-// table. Programs cannot write a journal of their own: [Open] accepts only what these packages open.
+// table. Programs cannot write a journal of their own.
 type Journal interface {
 	// Validate returns the error that Config.Validate should report. It does not access the disk.
 	Validate() error
 	// Open opens the journal for one producer, which closes it.
-	Open() (io.Closer, error)
+	Open() (journalsource.Handle, error)
 }
 
 // journalProducer is the part of a producer with Config.Journal. Callers append records to the journal, and the forwarder sends them and
@@ -44,14 +43,11 @@ func (p *Producer) openJournal(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("Config.Journal: %w", err)
 	}
-	source, ok := opened.(forwarder.Source)
-	if !ok {
-		return fmt.Errorf("Config.Journal opens a %T: want a journal of package journal", opened)
-	}
 
-	j := &journalProducer{producer: p, source: source}
+	source := opened.Source
+	j := &journalProducer{producer: p, source: source, disk: opened.Disk}
 	p.journal = j
-	if j.disk, _ = source.(*journalsource.Source); j.disk != nil {
+	if j.disk != nil {
 		if err := j.disk.Prepare(p.log); err != nil {
 			return errors.Join(fmt.Errorf("Config.Journal: %w", err), source.Close())
 		}
@@ -244,7 +240,7 @@ func (j *journalProducer) shutdownAsync(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), p.settings.CloseTimeout)
 	go func() {
 		defer cancel()
-		p.shutdown.err = j.shutdown(ctx)
+		p.shutdown.err = p.closePipeline(ctx)
 		close(p.shutdown.done)
 	}()
 }

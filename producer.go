@@ -14,7 +14,6 @@ import (
 
 	"github.com/omnibus-kafka/omnibus/internal/broker"
 	"github.com/omnibus-kafka/omnibus/internal/callbacks"
-	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/forwarder"
 	"github.com/omnibus-kafka/omnibus/internal/goexit"
 	"github.com/omnibus-kafka/omnibus/internal/pipeline"
@@ -54,12 +53,7 @@ type Producer struct {
 // unreachable, Ready and Send fail, and Enqueue buffers. Only the values of ctx are used; the producer continues after ctx has
 // ended. The error is that of Config.Validate, or of opening Config.Journal. Every producer must be closed with Close
 // or Shutdown.
-func Open(ctx context.Context, config Config) (*Producer, error) { return open(ctx, config, nil) }
-
-func init() { checkpoint.OpenProducer = open }
-
-// open is Open with the checkpointer of package resumable, or nil.
-func open(ctx context.Context, config Config, checkpointer *checkpoint.Checkpointer) (*Producer, error) {
+func Open(ctx context.Context, config Config) (*Producer, error) {
 	settings, notes, err := newSettings(config)
 	if err != nil {
 		return nil, err
@@ -88,7 +82,7 @@ func open(ctx context.Context, config Config, checkpointer *checkpoint.Checkpoin
 	if settings.TransactionalID != "" {
 		p.transactions = new(transactionState)
 	}
-	p.pipeline = p.openPipeline(ctx, checkpointer, p.settings.BufferBytes)
+	p.pipeline = p.openPipeline(ctx, settings.Internal.Checkpointer, p.settings.BufferBytes)
 	p.held.init(ctx, p)
 	return p, nil
 }
@@ -216,6 +210,8 @@ func (p *Producer) Shutdown(ctx context.Context) error {
 // closePipeline does the work of the first call to Shutdown.
 func (p *Producer) closePipeline(ctx context.Context) error {
 	defer p.drainLog(ctx)
+	defer p.settings.connection.StopRenewal()
+
 	if p.journal != nil {
 		return p.journal.shutdown(ctx)
 	}

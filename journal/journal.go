@@ -9,7 +9,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"path/filepath"
 	"time"
 
@@ -58,9 +57,9 @@ func (j *Journal) Validate() error {
 }
 
 // Open is called by omnibus.Open.
-func (j *Journal) Open() (io.Closer, error) {
+func (j *Journal) Open() (journalsource.Handle, error) {
 	if err := journal.CheckNoForeignFiles(j.Dir); err != nil {
-		return nil, err
+		return journalsource.Handle{}, err
 	}
 	bytesMax := j.BytesMax
 	if bytesMax == 0 {

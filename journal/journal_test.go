@@ -16,13 +16,13 @@ func TestASecondProcessIsRefused(t *testing.T) {
 	if _, err := j.Open(); err == nil || !strings.Contains(err.Error(), j.Dir+" is in use by another process") {
 		t.Errorf("got %v", err)
 	}
-	if err := log.Close(); err != nil {
+	if err := log.Source.Close(); err != nil {
 		t.Fatal(err)
 	}
 	if log, err = j.Open(); err != nil {
 		t.Fatal(err)
 	}
-	log.Close()
+	log.Source.Close()
 }
 
 func TestOpen_KeepsOtherFilesWithItsNames(t *testing.T) {

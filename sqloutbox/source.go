@@ -2,7 +2,6 @@ package sqloutbox
 
 import (
 	"context"
-	"io"
 	"slices"
 
 	"github.com/omnibus-kafka/omnibus"
@@ -11,6 +10,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/cluster"
 	"github.com/omnibus-kafka/omnibus/internal/forwarder"
 	"github.com/omnibus-kafka/omnibus/internal/journal"
+	"github.com/omnibus-kafka/omnibus/internal/journalsource"
 )
 
 // This file makes the queue a forwarder.Source.
@@ -18,17 +18,19 @@ import (
 // openProducer returns the producer that sends the rows.
 func (q *queue) openProducer(ctx context.Context, config omnibus.Config) (*omnibus.Producer, error) {
 	q.tracer, config.Journal = findRelayTracer(config.Interceptors), queueJournal{q}
-	created := &cluster.Creations{OnCreated: func(topic string) {
+	config.Internal.Creations = &cluster.Creations{OnCreated: func(topic string) {
 		q.log.Info("a topic was missing, and has been created: if its name is misspelt, no consumer reads its rows", "topic", topic)
 	}}
-	return omnibus.Open(cluster.WithCreations(ctx, created), config)
+	return omnibus.Open(ctx, config)
 }
 
 // queueJournal is the omnibus.Journal of the relay's producer.
 type queueJournal struct{ source *queue }
 
-func (queueJournal) Validate() error            { return nil }
-func (j queueJournal) Open() (io.Closer, error) { return j.source, nil }
+func (queueJournal) Validate() error { return nil }
+func (j queueJournal) Open() (journalsource.Handle, error) {
+	return journalsource.Handle{Source: j.source}, nil
+}
 
 func (q *queue) Traits() forwarder.Traits {
 	return forwarder.Traits{Resend: q.resend, ResendOption: "omnibus relay --on-doubt again (Relay.Again)", HoldsKeys: q.held != nil}

@@ -396,6 +396,3 @@ func (cp *Checkpointer) Close() {
 	})
 	<-cp.ended
 }
-
-// OpenProducer is set by the root package, for package resumable. It has no type here, because the root imports this package.
-var OpenProducer any

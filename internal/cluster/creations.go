@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"context"
 	"maps"
 	"slices"
 	"sync"
@@ -19,19 +18,6 @@ type Creations struct {
 
 	mu     sync.Mutex
 	topics map[string]bool // those that were missing, and whether they exist now
-}
-
-type creationsKey struct{}
-
-// WithCreations returns a context with which Manager.Run reports to c.
-func WithCreations(ctx context.Context, c *Creations) context.Context {
-	return context.WithValue(ctx, creationsKey{}, c)
-}
-
-// creationsOf returns the Creations of WithCreations, or nil.
-func creationsOf(ctx context.Context) *Creations {
-	c, _ := ctx.Value(creationsKey{}).(*Creations)
-	return c
 }
 
 // Topics returns the sorted names of the topics that were missing, and exist now.

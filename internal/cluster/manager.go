@@ -28,6 +28,8 @@ type Config struct {
 	RebootstrapTrigger time.Duration
 	// DisableAutoCreate prevents brokers from creating missing topics.
 	DisableAutoCreate bool
+	// Creations, if not nil, gets the topics that brokers create.
+	Creations *Creations
 	// Client is this client's identity for brokers. It is used in error texts.
 	Client broker.Principal
 	// OnUpdate, if set, is called with each new snapshot and the names of the topics whose partitions, leaders, epochs, id or
@@ -238,7 +240,7 @@ type metadataResult struct {
 // fetchMetadata gets the metadata of a request's topics, and has them created if the request allows it.
 func (m *Manager) fetchMetadata(ctx context.Context, q *metadataRequest) metadataResult {
 	mayCreate := q.create && !m.config.DisableAutoCreate
-	creations := creationsOf(ctx)
+	creations := m.config.Creations
 	if creations == nil {
 		return m.requestMetadata(ctx, q, mayCreate)
 	}

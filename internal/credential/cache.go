@@ -40,6 +40,8 @@ type Cache[T any] struct {
 	// renewing is held during Get. It is a channel, not a mutex, because waiting must end with a context.
 	renewing chan struct{}
 	current  atomic.Pointer[entry[T]]
+	// background is the last early renewal, or nil.
+	background atomic.Pointer[renewal]
 }
 
 // entry is one credential. Its times are wall clock times, because the monotonic clock stops while the machine is suspended.
@@ -58,8 +60,9 @@ type entry[T any] struct {
 type renewal struct {
 	began time.Time
 	// ended is set before done is closed.
-	ended time.Time
-	done  chan struct{}
+	ended  time.Time
+	done   chan struct{}
+	cancel context.CancelFunc
 }
 
 // NewCache returns an empty Cache.
@@ -107,9 +110,11 @@ func (c *Cache[T]) update(ctx context.Context) error {
 
 // renewInBackground begins a renewal that does not end with ctx. If it fails, the renewal after the expiry reports the error.
 func (c *Cache[T]) renewInBackground(ctx context.Context) *renewal {
-	r := &renewal{began: now(), done: make(chan struct{})}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), earlyRenewalTimeout)
+	r := &renewal{began: now(), done: make(chan struct{}), cancel: cancel}
+	c.background.Store(r)
+
 	go func() {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), earlyRenewalTimeout)
 		defer cancel()
 		defer func() {
 			_ = recover() // the source may be the application's, and only a login can report its panic
@@ -119,6 +124,20 @@ func (c *Cache[T]) renewInBackground(ctx context.Context) *renewal {
 		_ = c.renew(ctx)
 	}()
 	return r
+}
+
+// StopRenewal cancels an early renewal that still runs, and waits a moment for its end. The cache stays usable.
+func (c *Cache[T]) StopRenewal() {
+	r := c.background.Load()
+	if r == nil {
+		return
+	}
+
+	r.cancel()
+	select {
+	case <-r.done:
+	case <-time.After(earlyRenewalWait):
+	}
 }
 
 // mayBeRepeated reports whether the next early renewal may begin. r may be nil.

@@ -178,7 +178,10 @@ func (s *Settings) providerSource(endpoint string, first *LoginModule, decode De
 	if s.usesAssertion() {
 		proof = s.assertionOrigin()
 	}
-	return secretSource{get: source.Token, reject: source.tokens.Reject, origin: fmt.Sprintf("the token is from %s, for %s", endpoint, proof)}, nil
+	return secretSource{
+		get: source.Token, reject: source.tokens.Reject, stopRenewal: source.tokens.StopRenewal,
+		origin: fmt.Sprintf("the token is from %s, for %s", endpoint, proof),
+	}, nil
 }
 
 // clientCredentials returns what identifies the client in one request. Id and secret have their own settings since Kafka 4.1, and

@@ -19,12 +19,12 @@ type Helpers struct {
 // LoginFunc returns sasl.jaas.config, with the current values of what it refers to.
 type LoginFunc func() (*LoginModule, error)
 
-// SetHelpers gives helpers to an *omnibus.Config. The root package sets it. The parameter has no type here, because the root imports
-// this package.
-var SetHelpers func(config any, h Helpers)
-
 // WithHelpers returns s with the helpers.
 func (s *Settings) WithHelpers(h Helpers) *Settings {
+	if h.Program == nil && h.Amazon == nil {
+		return s
+	}
+
 	next := s.clone()
 	next.helpers = h
 	return next
@@ -43,6 +43,8 @@ type secretSource struct {
 	get func(context.Context) (Secret, error)
 	// reject drops a secret that is kept between logins. It is nil if none is kept.
 	reject func() (renews bool)
+	// stopRenewal ends a renewal in the background. It is nil unless the source belongs to this mechanism alone.
+	stopRenewal func()
 	// origin describes the source for doctor. It is empty for a secret in the settings.
 	origin string
 }
@@ -54,6 +56,20 @@ func (s *Settings) programSource() secretSource {
 
 // Reject is called when a broker has rejected the login: see broker.RejectCredentials.
 func (s secretSource) Reject() (renews bool) { return s.reject != nil && s.reject() }
+
+// StopRenewal is called by ConnSecurity.StopRenewal.
+func (s secretSource) StopRenewal() {
+	if s.stopRenewal != nil {
+		s.stopRenewal()
+	}
+}
+
+// StopRenewal ends the renewal of a token that runs in the background. No login may be under way.
+func (c *ConnSecurity) StopRenewal() {
+	if renewer, ok := c.SASL.(interface{ StopRenewal() }); ok {
+		renewer.StopRenewal()
+	}
+}
 
 // Origin describes where the secret is from, or returns "".
 func (s secretSource) Origin(context.Context) string { return s.origin }

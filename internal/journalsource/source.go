@@ -45,16 +45,16 @@ type Source struct {
 	spillRequested chan struct{}
 }
 
-// Open opens the journal in a folder. The result is a *Source.
-func Open(dir string, o journal.Options) (forwarder.Source, error) {
+// Open opens the journal in a folder.
+func Open(dir string, o journal.Options) (Handle, error) {
 	o.SharedByTopics = true
 	log, err := journal.Open(dir, o)
 	if err != nil {
-		return nil, err
+		return Handle{}, err
 	}
 	s := &Source{log: log, logger: slog.New(slog.DiscardHandler), spillRequested: make(chan struct{}, 1)}
 	s.tags.reader = log.Reader(0)
-	return s, nil
+	return s.Handle(), nil
 }
 
 // Log returns the journal.

@@ -35,15 +35,3 @@ func (p *Pipeline) RouteUnlessSilent(
 	}
 	return r, left, err
 }
-
-// noHoldKey is the context key of WithoutHolding.
-type noHoldKey struct{}
-
-// WithoutHolding returns a context for omnibus.Open. That producer accepts a record only when it has its topic's metadata. It is
-// for the command, whose input can wait where it is, and which stops at the first record if the cluster is unreachable.
-func WithoutHolding(ctx context.Context) context.Context {
-	return context.WithValue(ctx, noHoldKey{}, true)
-}
-
-// MayHold reports false for a context of WithoutHolding.
-func MayHold(ctx context.Context) bool { return ctx.Value(noHoldKey{}) == nil }

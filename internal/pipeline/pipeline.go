@@ -119,15 +119,6 @@ type Pipeline struct {
 	running sync.WaitGroup     // the metadata manager, the trimming, and the control connections
 }
 
-// waitingInputKey is the key of WithWaitingInput in a context.
-type waitingInputKey struct{}
-
-// WithWaitingInput returns a context with which Open sets core.Config.InputCanWait. It is for the command, whose input can
-// wait. A field of omnibus.Config would be public API.
-func WithWaitingInput(ctx context.Context) context.Context {
-	return context.WithValue(ctx, waitingInputKey{}, true)
-}
-
 // Open returns a running pipeline. It does not dial. Only the values of ctx are used. With a seed (broker.WithSeed), all random
 // numbers are derived from it, and config.Sender.Seed is ignored.
 func Open(ctx context.Context, config Config) *Pipeline {
@@ -136,7 +127,6 @@ func Open(ctx context.Context, config Config) *Pipeline {
 		p.config.Sender.CheckpointEpochs = true
 		p.config.RequestBytesMax = config.Sender.RequestBytesMax // an earlier process may have sent larger records
 	}
-	p.config.Sender.InputCanWait = ctx.Value(waitingInputKey{}) != nil
 	if p.random != nil {
 		p.config.Sender.Seed = p.random.Uint64()
 	}

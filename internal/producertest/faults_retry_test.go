@@ -10,7 +10,6 @@ import (
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
-	"github.com/omnibus-kafka/omnibus/internal/resumable"
 	"github.com/omnibus-kafka/omnibus/internal/sim"
 	"github.com/omnibus-kafka/omnibus/internal/sim/model"
 )
@@ -228,7 +227,7 @@ func TestAResumedSourceGoesOnBehindRefusedRecordsAndALostRequest(t *testing.T) {
 				})
 				checkpointer := checkpoint.NewCheckpointer(checkpoint.Checkpoint{}, func(checkpoint.Checkpoint) error { return nil })
 				defer checkpointer.Close()
-				p, err := resumable.Open(r.Context(), omnibus.Config{
+				p, err := openResumable(r.Context(), omnibus.Config{
 					Brokers: r.cluster.Brokers(), Dial: r.cluster.Dial, RequestTimeout: time.Second, Logger: slog.New(slog.DiscardHandler),
 				}, checkpointer)
 				if err != nil {

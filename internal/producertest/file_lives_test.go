@@ -16,7 +16,6 @@ import (
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/idempotence"
-	"github.com/omnibus-kafka/omnibus/internal/resumable"
 	"github.com/omnibus-kafka/omnibus/internal/sim/restartsim"
 )
 
@@ -194,7 +193,7 @@ func (f *simFile) run(ctx context.Context, cancel func(), wire *mortalWire, life
 			w.deadLetter(wire, checkpointer, e.Tag)
 		}
 	}
-	p, err := resumable.Open(ctx, config, checkpointer)
+	p, err := openResumable(ctx, config, checkpointer)
 	if err != nil {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/internal/broker"
+	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/sim"
 	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
@@ -223,4 +224,10 @@ func (l *logged) logger() *slog.Logger { return slog.New(slog.NewTextHandler(l, 
 // refuse returns a fate with an error code as the answer.
 func refuse(code int16) sim.ScriptAction {
 	return sim.ScriptAction{Refusal: &sim.Rejection{Code: code}}
+}
+
+// openResumable opens a producer whose caller drives the restart.
+func openResumable(ctx context.Context, config omnibus.Config, checkpointer *checkpoint.Checkpointer) (*omnibus.Producer, error) {
+	config.Internal.Checkpointer = checkpointer
+	return omnibus.Open(ctx, config)
 }

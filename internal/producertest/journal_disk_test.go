@@ -3,7 +3,6 @@ package producertest
 import (
 	"errors"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"strings"
 	"syscall"
@@ -33,7 +32,9 @@ func newSmallDisk(spill bool) smallDisk {
 
 func (d smallDisk) Validate() error { return nil }
 
-func (d smallDisk) Open() (io.Closer, error) { return journalsource.Open("journal", d.options) }
+func (d smallDisk) Open() (journalsource.Handle, error) {
+	return journalsource.Open("journal", d.options)
+}
 
 // TestAJournalGoesOnWhenItsDiskHasRoomAgain runs with a disk that becomes full after each possible number of
 // operations.

@@ -133,7 +133,7 @@ type livesJournal struct {
 
 func (j *livesJournal) Validate() error { return nil }
 
-func (j *livesJournal) Open() (io.Closer, error) {
+func (j *livesJournal) Open() (journalsource.Handle, error) {
 	o := stored.Options{
 		SegmentBytes: 700, TailBytes: 1 << 18, Generations: true, Files: j.disk, Lock: j.disk.Lock, Resend: j.again,
 		SpillAfter: j.life.SpillAfter,

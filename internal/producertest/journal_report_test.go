@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"os"
 	"slices"
@@ -46,7 +45,7 @@ func (d *fullDisk) Open(path string, flag int) (stored.File, error) {
 // onDisk is a journal on a fullDisk.
 type onDisk struct{ *fullDisk }
 
-func (d onDisk) Open() (io.Closer, error) {
+func (d onDisk) Open() (journalsource.Handle, error) {
 	return journalsource.Open("journal", stored.Options{Files: d.fullDisk, Lock: d.Lock})
 }
 

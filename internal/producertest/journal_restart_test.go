@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -16,6 +15,7 @@ import (
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/internal/forwarder"
 	stored "github.com/omnibus-kafka/omnibus/internal/journal"
+	"github.com/omnibus-kafka/omnibus/internal/journalsource"
 	"github.com/omnibus-kafka/omnibus/internal/sim"
 	"github.com/omnibus-kafka/omnibus/internal/sim/model"
 	"github.com/omnibus-kafka/omnibus/journal"
@@ -377,12 +377,9 @@ type leakyJournal struct {
 	passed uint64
 }
 
-func (j *leakyJournal) Open() (io.Closer, error) {
-	queue, err := j.Journal.Open()
-	if err != nil {
-		return nil, err
-	}
-	return &leakyQueue{queue.(forwarder.Source), j.passed}, nil
+func (j *leakyJournal) Open() (journalsource.Handle, error) {
+	opened, err := j.Journal.Open()
+	return journalsource.Handle{Source: &leakyQueue{opened.Source, j.passed}}, err
 }
 
 type leakyQueue struct {

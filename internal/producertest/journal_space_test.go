@@ -3,7 +3,6 @@ package producertest
 import (
 	"errors"
 	"fmt"
-	"io"
 	"math"
 	"os"
 	"path/filepath"
@@ -15,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/omnibus-kafka/omnibus"
-	"github.com/omnibus-kafka/omnibus/internal/forwarder"
 	stored "github.com/omnibus-kafka/omnibus/internal/journal"
+	"github.com/omnibus-kafka/omnibus/internal/journalsource"
 	"github.com/omnibus-kafka/omnibus/internal/sim"
 	"github.com/omnibus-kafka/omnibus/internal/sim/model"
 	"github.com/omnibus-kafka/omnibus/journal"
@@ -104,9 +103,9 @@ func TestJournal_ARejectedRecordMakesItSpillNothing(t *testing.T) {
 // bareLog hides that a journal can be compacted, so that it is left as versions without compaction left it.
 type bareLog struct{ smallDisk }
 
-func (d bareLog) Open() (io.Closer, error) {
-	queue, err := d.smallDisk.Open()
-	return struct{ forwarder.Source }{queue.(forwarder.Source)}, err
+func (d bareLog) Open() (journalsource.Handle, error) {
+	opened, err := d.smallDisk.Open()
+	return journalsource.Handle{Source: opened.Source}, err
 }
 
 // No mark changes after such a start.

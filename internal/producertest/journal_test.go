@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"net"
 	"os"
@@ -337,7 +336,7 @@ type slowDisk struct {
 	files *disk.Disk
 }
 
-func (s slowDisk) Open() (io.Closer, error) {
+func (s slowDisk) Open() (journalsource.Handle, error) {
 	return journalsource.Open("journal", stored.Options{TailBytes: 4000, Files: s.files, Lock: s.files.Lock})
 }
 

@@ -3,13 +3,13 @@ package producertest
 import (
 	"context"
 	"fmt"
-	"io"
 	"testing"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/internal/forwarder"
 	stored "github.com/omnibus-kafka/omnibus/internal/journal"
+	"github.com/omnibus-kafka/omnibus/internal/journalsource"
 	"github.com/omnibus-kafka/omnibus/internal/sim"
 	"github.com/omnibus-kafka/omnibus/journal"
 )
@@ -23,12 +23,9 @@ type pausingJournal struct {
 	pause func()
 }
 
-func (j *pausingJournal) Open() (io.Closer, error) {
-	queue, err := j.Journal.Open()
-	if err != nil {
-		return nil, err
-	}
-	return &pausingQueue{queue.(forwarder.Source), j}, nil
+func (j *pausingJournal) Open() (journalsource.Handle, error) {
+	opened, err := j.Journal.Open()
+	return journalsource.Handle{Source: &pausingQueue{opened.Source, j}}, err
 }
 
 type pausingQueue struct {

@@ -13,7 +13,6 @@ import (
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
-	"github.com/omnibus-kafka/omnibus/internal/resumable"
 	"github.com/omnibus-kafka/omnibus/internal/sim"
 	"github.com/omnibus-kafka/omnibus/internal/sim/model"
 )
@@ -39,7 +38,7 @@ func TestOnlyWhatIsInDoubtIsSentAgain(t *testing.T) {
 		process := func(last uint64, keep bool) (doubt *checkpoint.InDoubtError) {
 			saved := marks
 			checkpointer := checkpoint.NewCheckpointer(marks, func(m checkpoint.Checkpoint) error { saved = m; return nil })
-			p, err := resumable.Open(t.Context(), omnibus.Config{Brokers: cluster.Brokers(), Dial: cluster.Dial, Logger: slog.New(slog.DiscardHandler)}, checkpointer)
+			p, err := openResumable(t.Context(), omnibus.Config{Brokers: cluster.Brokers(), Dial: cluster.Dial, Logger: slog.New(slog.DiscardHandler)}, checkpointer)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -111,7 +110,7 @@ func TestTheLineBehindOneThatIsTooLargeByNowIsSent(t *testing.T) {
 			saved := marks
 			checkpointer := checkpoint.NewCheckpointer(marks, func(m checkpoint.Checkpoint) error { saved = m; return nil })
 			config := omnibus.Config{BufferBytes: buffer, MaxInFlight: 1, BatchBytes: 1, DeliveryTimeout: time.Hour, Brokers: r.cluster.Brokers(), Dial: r.cluster.Dial}
-			p, err := resumable.Open(r.Context(), config, checkpointer)
+			p, err := openResumable(r.Context(), config, checkpointer)
 			if err != nil {
 				r.Fatal(err)
 			}
@@ -158,7 +157,7 @@ func TestASourceThatIsOlderThanTheLogIsTold(t *testing.T) {
 			var old checkpoint.Checkpoint
 			begin := func(marks checkpoint.Checkpoint) (*checkpoint.Checkpointer, *omnibus.Producer, *checkpoint.Cursor) {
 				checkpointer := checkpoint.NewCheckpointer(marks, func(checkpoint.Checkpoint) error { return nil })
-				p, err := resumable.Open(r.Context(), omnibus.Config{Brokers: r.cluster.Brokers(), Dial: r.cluster.Dial, Compression: codec}, checkpointer)
+				p, err := openResumable(r.Context(), omnibus.Config{Brokers: r.cluster.Brokers(), Dial: r.cluster.Dial, Compression: codec}, checkpointer)
 				if err != nil {
 					r.Fatal(err)
 				}
@@ -212,7 +211,7 @@ func TestMarksStayOldUntilTheSkippedRecordsArePassed(t *testing.T) {
 				}
 				return nil
 			})
-			p, err := resumable.Open(r.Context(), omnibus.Config{Brokers: r.cluster.Brokers(), Dial: r.cluster.Dial}, checkpointer)
+			p, err := openResumable(r.Context(), omnibus.Config{Brokers: r.cluster.Brokers(), Dial: r.cluster.Dial}, checkpointer)
 			if err != nil {
 				r.Fatal(err)
 			}

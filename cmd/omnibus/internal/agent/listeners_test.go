@@ -42,9 +42,10 @@ type offline struct {
 }
 
 func (o *offline) Validate() error { return nil }
-func (o *offline) Open() (_ io.Closer, err error) {
-	o.queue, err = journalsource.Open("journal", stored.Options{Files: o.disk})
-	return o.queue, err
+func (o *offline) Open() (journalsource.Handle, error) {
+	opened, err := journalsource.Open("journal", stored.Options{Files: o.disk})
+	o.queue = opened.Source
+	return opened, err
 }
 
 func openOffline(t testing.TB) *offline {

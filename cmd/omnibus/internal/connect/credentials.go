@@ -25,11 +25,10 @@ func (f *Flags) AddLogins(config *omnibus.Config, getenv func(string) string) {
 	config.KeyStore = keystore.Decode
 	config.Kerberos = kerberos.Login
 
-	helpers := javaconfig.Helpers{Amazon: f.amazonMechanism}
+	config.Internal.Logins = javaconfig.Helpers{Amazon: f.amazonMechanism}
 	if command, origin := f.Login.command(getenv, f.Embedded); command != "" {
-		helpers.Program = secretcmd.New(origin, command)
+		config.Internal.Logins.Program = secretcmd.New(origin, command)
 	}
-	javaconfig.SetHelpers(config, helpers)
 }
 
 // amazonMechanism is javaconfig.Helpers.Amazon. Its first call is in Open, so later ones only read f.

@@ -16,7 +16,6 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/journal"
-	"github.com/omnibus-kafka/omnibus/internal/journalsource"
 	journaldir "github.com/omnibus-kafka/omnibus/journal"
 )
 
@@ -144,14 +143,15 @@ func withLockedJournal(ctx context.Context, f *cli.Factory, dir string, do func(
 	if err := journal.CheckNotRefusedDir(dir); err != nil {
 		return cli.UsageError(err)
 	}
-	source, err := (&journaldir.Journal{Dir: dir, BytesMax: math.MaxInt64}).Open()
+	opened, err := (&journaldir.Journal{Dir: dir, BytesMax: math.MaxInt64}).Open()
 	if errors.Is(err, journal.ErrInUse) {
 		return cli.Fatal(fmt.Errorf("%s is %w: stop that program first; an earlier export may lack its newest records", dir, journal.ErrInUse))
 	}
 	if err != nil {
 		return cli.Fatal(err)
 	}
-	log := source.(*journalsource.Source).Log()
+	source := opened.Disk
+	log := source.Log()
 	log.PreserveShutdownState()
 	for _, a := range log.Verdict().Reportable() { // once this command has saved the checkpoint, no producer reports these
 		switch a {

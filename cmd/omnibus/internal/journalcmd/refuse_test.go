@@ -340,7 +340,7 @@ func TestExport_WarnsThatRejectedRecordsMayFollow(t *testing.T) {
 	if got := clitest.Run(t, "journal", "empty-refused", dir); !strings.Contains(got.Err, "an earlier export may lack") {
 		t.Errorf("empty-refused: %+v", got)
 	}
-	program.Close()
+	program.Source.Close()
 	run(t, "refuse", dir, "orders")
 	if got := clitest.Run(t, "journal", "export", filepath.Join(dir, journal.RefusedDir)); got.Code != cli.ExitOK || !strings.Contains(got.Err, warning) {
 		t.Errorf("the rejected records: %+v", got)

@@ -14,7 +14,6 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/observe"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/produce"
 	"github.com/omnibus-kafka/omnibus/internal/advice"
-	"github.com/omnibus-kafka/omnibus/internal/pipeline"
 )
 
 // interval is the interval of progress lines.
@@ -157,7 +156,8 @@ func runPerf(ctx context.Context, f *cli.Factory, o *perfOptions) (err error) {
 		return cli.UsageError(fmt.Errorf("--hdr: %w", err))
 	}
 	target.Config.Topics = map[string]omnibus.TopicConfig{o.Topic: {}} // checks its name before the first record
-	producer, err := omnibus.Open(pipeline.WithoutHolding(ctx), target.Config)
+	target.Config.Internal.NeedsMetadata = true
+	producer, err := omnibus.Open(ctx, target.Config)
 	if err != nil {
 		return cli.UsageError(errors.Join(err, hdr.close()))
 	}

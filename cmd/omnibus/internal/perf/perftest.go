@@ -14,7 +14,6 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/produce"
-	"github.com/omnibus-kafka/omnibus/internal/pipeline"
 )
 
 // clientID is the default client.id of Java's tool.
@@ -165,7 +164,8 @@ func runPerfTest(ctx context.Context, f *cli.Factory, o *perfTestOptions) (err e
 	target.LogNotes(f.Logger())
 	target.Config.ClientID = cmp.Or(target.Config.ClientID, clientID)
 	target.Config.Topics = map[string]omnibus.TopicConfig{o.Topic: {}} // checks its name before the first record
-	producer, err := omnibus.Open(pipeline.WithoutHolding(ctx), target.Config)
+	target.Config.Internal.NeedsMetadata = true
+	producer, err := omnibus.Open(ctx, target.Config)
 	if err != nil {
 		return cli.UsageError(err)
 	}

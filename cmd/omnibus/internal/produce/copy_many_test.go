@@ -184,23 +184,6 @@ func TestCopyTopics_NewTopicsJoinAFollowedCopy(t *testing.T) {
 	p.wantTopics("new.first", "new.second")
 }
 
-func TestCopyTopics_CompressesATopicWithASizeLimitThatJoins(t *testing.T) {
-	p := newCopyOfMany(t, "new.*", "new.first")
-	p.to.CreateTopic("new.first", 2, nil)
-	p.to.CreateTopic("new.limited", 1, nil)
-	p.start("--follow")
-	awaitValues(t, p.to, "new.first", 2)
-
-	p.from.CreateTopic("new.limited", 1, map[string]string{"retention.bytes": "1000000"})
-	record := &kgo.Record{Topic: "new.limited", Value: []byte(strings.Repeat("x", 10000))}
-	must(t, clientOf(t, p.from).ProduceSync(t.Context(), record).FirstErr())
-
-	awaitValues(t, p.to, "new.limited", 1)
-	if p.to.Records("new.limited")[0][0].Attrs.CompressionType() == 0 {
-		t.Error("the target's batch is not compressed")
-	}
-}
-
 func TestCopyFollow_TellsHowFarItIsBehind(t *testing.T) {
 	p := newCopyPair(t, 1, nil)
 	p.writeValues(0, numbered("", 5000, 4)...)

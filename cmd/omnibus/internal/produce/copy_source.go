@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/omnibus-kafka/omnibus"
@@ -51,8 +50,8 @@ func (t *topicSource) open(ctx context.Context) error {
 		return err
 	}
 	tuneForCopy(&t.to.config, t.job.MessageBytesMax())
-	if t.mustCompress() {
-		t.to.config.Compression = omnibus.CompressionZstd
+	if t.config.KeepsCodec {
+		t.to.config.Internal.CodecOf = t.job.CodecOf
 	}
 	t.sizes = newSizeCheck(t.to.config)
 
@@ -100,6 +99,7 @@ func (t *topicSource) completeConfig(ctx context.Context) (err error) {
 	scheme, hashes := hashSchemes[name]
 	c.Partitioner = topiccopy.Partitioner{Name: cmp.Or(name, "default"), Scheme: scheme, Hashes: hashes && !t.to.config.IgnoreKeys}
 
+	c.KeepsCodec = !t.to.hasChosenCodec()
 	c.Warn = t.ledger.errors.printLine
 	c.Inform = t.display.inform
 	c.OnTrouble = t.reportTrouble
@@ -120,14 +120,6 @@ func tuneForCopy(config *omnibus.Config, messageBytesMax int64) {
 	if config.MaxRequestBytes == 0 && needed > admin.IntSetting(*config, "max.request.size") {
 		config.MaxRequestBytes = int(needed)
 	}
-}
-
-// mustCompress reports whether records need compression that the user has not chosen. retention.bytes counts stored bytes, so without it a
-// target would delete records that a compressed source keeps.
-func (t *topicSource) mustCompress() bool {
-	isFlag := func(s connect.Setting) bool { return s.Name == "compression.type" }
-	isChosen := t.to.config.Compression != omnibus.CompressionNone || slices.ContainsFunc(t.to.settings, isFlag)
-	return !isChosen && !t.config.IsBackup && t.job.MayHaveSizeLimit()
 }
 
 func (t *topicSource) read(ctx context.Context) {

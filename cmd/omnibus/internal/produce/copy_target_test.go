@@ -48,29 +48,6 @@ func TestCopy_ACreatedTargetGetsTheRetentionOfTheSourcesBrokers(t *testing.T) {
 	}
 }
 
-func TestCopy_CompressesATopicThatIsLimitedByItsSize(t *testing.T) {
-	t.Parallel()
-	for name, c := range map[string]struct {
-		limit        string
-		flags        []string
-		isCompressed bool
-	}{
-		"with a limit":        {limit: "1000000", isCompressed: true},
-		"without one":         {limit: "-1"},
-		"as the user chooses": {limit: "1000000", flags: []string{"--compression", "none"}},
-	} {
-		t.Run(name, func(t *testing.T) {
-			p := newCopyPair(t, 1, map[string]string{"retention.bytes": c.limit})
-			p.writeValues(0, strings.Repeat("x", 10000))
-			p.copy(cli.ExitOK, c.flags)
-
-			if codec := p.to.Records("t")[0][0].Attrs.CompressionType(); (codec != 0) != c.isCompressed {
-				t.Errorf("the target's codec is %d", codec)
-			}
-		})
-	}
-}
-
 func TestCopy_ABackupDoesNotExpire(t *testing.T) {
 	p := newCopyPair(t, 2, map[string]string{"retention.ms": "3600000", "retention.bytes": "1000000", "cleanup.policy": "compact,delete"})
 	p.write(&kgo.Record{Partition: 1, Key: []byte("k"), Value: []byte("a")})

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -14,6 +15,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/admin"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
+	"github.com/omnibus-kafka/omnibus/internal/cluster"
 )
 
 // creationTimeout limits the request that finds out why a topic was not created.
@@ -26,6 +28,7 @@ type destination struct {
 	factory  *cli.Factory
 	flags    *connect.Flags
 	settings []connect.Setting // of the flags for sending
+	created  *cluster.Creations
 
 	// These are set once the sink has connected. Source and sink may change config until the sink is open.
 	config  omnibus.Config
@@ -44,11 +47,23 @@ func (d *destination) connectForSending(ctx context.Context, more ...connect.Set
 func (d *destination) use(target *connect.Target) {
 	target.LogNotes(d.factory.Logger())
 	d.config = target.Config
+	d.config.Internal.Creations = d.created
 	d.cluster = target.Cluster
 }
 
 // setting returns the effective value of a numeric setting.
 func (d *destination) setting(name string) int64 { return admin.IntSetting(d.config, name) }
+
+// hasChosenCodec reports whether the user has named a codec. In a file, none does not count: Kafka's sample file has it.
+func (d *destination) hasChosenCodec() bool {
+	isFlag := func(s connect.Setting) bool { return s.Name == "compression.type" }
+	isSetting := func(s string) bool {
+		return strings.HasPrefix(s, "compression.type=") || strings.HasPrefix(s, "compression.codec=")
+	}
+
+	isNoneByName := slices.ContainsFunc(d.settings, isFlag) || slices.ContainsFunc(d.flags.Settings, isSetting)
+	return d.config.Compression != omnibus.CompressionNone || isNoneByName
+}
 
 // tunesMemory reports whether the process's memory is the run's alone.
 func (d *destination) tunesMemory() bool { return d.factory.LimitMemory != nil && !d.flags.Embedded }

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -85,21 +84,21 @@ type checkedJournal struct {
 
 // load opens the journal without sending anything.
 func (j *checkedJournal) load() error {
-	source, err := j.Journal.Open()
+	opened, err := j.Journal.Open()
 	if err != nil {
 		return err
 	}
 
-	j.source = source.(*journalsource.Source)
+	j.source = opened.Disk
 	j.incomplete = j.source.Log().Verdict().Has(stored.MissingRecords)
 	j.refused, _ = stored.CountRefused(j.Dir) // the producer logs the error
 	return nil
 }
 
 // Open implements omnibus.Journal, after load.
-func (j *checkedJournal) Open() (io.Closer, error) {
+func (j *checkedJournal) Open() (journalsource.Handle, error) {
 	j.isTaken = true
-	return j.source, nil
+	return j.source.Handle(), nil
 }
 
 // closeUnused closes a journal that no producer has taken. The next one still has to deal with the requests of a process that crashed.

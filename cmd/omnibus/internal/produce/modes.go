@@ -68,7 +68,7 @@ func newBuilder(w *options, f *cli.Factory) (*builder, error) {
 	m.Add(err)
 
 	b := &builder{options: w, factory: f, limiter: limiter}
-	b.to = &destination{topic: w.Topic, factory: f, flags: &w.Connect, settings: settings}
+	b.to = &destination{topic: w.Topic, factory: f, flags: &w.Connect, settings: settings, created: &w.created}
 	if w.DryRun {
 		b.ledger = newLedger(f.IO.Err, onBadSkip, dlqPlace{})
 	} else {

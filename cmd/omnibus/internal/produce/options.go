@@ -74,7 +74,6 @@ type options struct {
 // runAll connects to the cluster, sends every record, waits for all outcomes and prints the summary. The error carries the
 // exit code.
 func (w *options) runAll(ctx context.Context, f *cli.Factory) error {
-	ctx = cluster.WithCreations(ctx, &w.created)
 	for {
 		r, err := newRun(w, f)
 		if err != nil {

@@ -13,8 +13,6 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
 	"github.com/omnibus-kafka/omnibus/internal/broker"
 	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
-	"github.com/omnibus-kafka/omnibus/internal/pipeline"
-	"github.com/omnibus-kafka/omnibus/internal/resumable"
 	"github.com/omnibus-kafka/omnibus/internal/retention"
 	"github.com/omnibus-kafka/omnibus/internal/timestamp"
 )
@@ -110,7 +108,12 @@ func (s *producerSink) openProducer(ctx context.Context, checkpointer *checkpoin
 		s.to.config.Topics = map[string]omnibus.TopicConfig{s.to.topic: {}} // checks the topic and fetches its metadata first
 	}
 
-	s.producer, err = resumable.Open(pipeline.WithoutHolding(pipeline.WithWaitingInput(ctx)), s.to.config, checkpointer)
+	config := s.to.config
+	config.Internal.Checkpointer = checkpointer
+	config.Internal.InputCanWait = true
+	config.Internal.NeedsMetadata = true
+
+	s.producer, err = omnibus.Open(ctx, config)
 	if err != nil {
 		return cli.UsageError(err)
 	}

@@ -26,6 +26,8 @@ type Config struct {
 	Follow, Again, DryRun bool
 	// IsBackup is set if the target is a folder of --embedded.
 	IsBackup bool
+	// KeepsCodec is set if the producer asks Job.CodecOf.
+	KeepsCodec bool
 	// Partitioner is the rule by which the target's producers place keys.
 	Partitioner Partitioner
 	// GroupMax limits the records that Next returns.

@@ -37,6 +37,7 @@ type Job struct {
 	reading
 	watched watched
 	slots   slots
+	codecs  sync.Map // a recordbatch.Codec by the name of the target
 
 	done, total atomic.Int64 // offsets
 	isPlanned   atomic.Bool
@@ -165,14 +166,6 @@ func (j *Job) MessageBytesMax() (highest int64) {
 		highest = max(highest, c.messageBytesMax())
 	}
 	return highest
-}
-
-// MayHaveSizeLimit reports whether a source keeps only some number of bytes, or such a topic could join.
-func (j *Job) MayHaveSizeLimit() bool {
-	return j.takesNewTopics() || slices.ContainsFunc(j.topics, func(c *topicCopy) bool {
-		settings := c.sourceSettings.All
-		return numberIn(settings, "retention.bytes") > 0 && strings.Contains(settings["cleanup.policy"], "delete")
-	})
 }
 
 // Plan finds out what is left to copy, checks that the targets can take it, and creates the missing ones. A mistake that the user can

@@ -156,6 +156,10 @@ func (j *Job) fillGroup(ctx context.Context, c *topicCopy, check func(*omnibus.R
 			return err
 		}
 
+		if len(piece.Records) > 0 {
+			c.noteCodec(piece.Records[0])
+		}
+
 		for len(piece.Records) > 0 {
 			if len(j.records) == j.config.GroupMax {
 				return nil

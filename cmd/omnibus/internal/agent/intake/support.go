@@ -2,7 +2,6 @@ package intake
 
 import (
 	"context"
-	"io"
 	"sync"
 
 	"github.com/omnibus-kafka/omnibus"
@@ -18,13 +17,13 @@ type Journal struct {
 }
 
 // Open implements omnibus.Journal.
-func (j *Journal) Open() (io.Closer, error) {
-	source, err := j.Journal.Open()
+func (j *Journal) Open() (journalsource.Handle, error) {
+	opened, err := j.Journal.Open()
 	if err == nil {
-		j.source = source.(*journalsource.Source)
+		j.source = opened.Disk
 		j.source.RejectStuckTopicsAtOnce() // a request that waits holds a workspace, which other topics need
 	}
-	return source, err
+	return opened, err
 }
 
 // checkOnce asks the cluster about a topic before its first record is stored, so that not even that one is confirmed in vain. Without
