@@ -17,17 +17,47 @@ func JSON(c *Client, with ...Option) serde.Serializer[[]byte] {
 
 // Codec encodes JSON text with one schema, of any type.
 type Codec struct {
+	schema  *Schema
 	binding boundEncoder[[]byte]
 }
 
 // NewCodec returns a codec for a schema that a [Client] returned.
 func NewCodec(s *Schema, with ...Option) (*Codec, error) {
-	c, o := new(Codec), applyOptions(with)
+	c, o := &Codec{schema: s}, applyOptions(with)
 	if err := c.binding.setSchema(jsonTextFormat{}, s, nil, &o); err != nil {
 		return nil, err
 	}
+
+	last := &c.binding
+	for _, earlier := range s.fallbacksAmong(o.fallbacks) {
+		next := new(boundEncoder[[]byte])
+		if next.setSchema(jsonTextFormat{}, earlier, nil, &o) == nil { // it may lack the message
+			last.previous = next
+			last = next
+		}
+	}
 	return c, nil
 }
+
+// Fallback gives a [Codec] earlier versions of its schema, newest first. JSON that does not fit the schema is written with the first of
+// them that it fits, so a new version stops no program. Ten are tried at most. A JSON Schema has none: its newest rules apply.
+func Fallback(earlier ...*Schema) Option { return func(o *options) { o.fallbacks = earlier } }
+
+// fallbacksMax limits the time that is spent on content that fits no version.
+const fallbacksMax = 10
+
+// fallbacksAmong returns those of its earlier versions that are tried for content that does not fit s.
+func (s *Schema) fallbacksAmong(earlier []*Schema) (fallbacks []*Schema) {
+	for _, version := range earlier {
+		if version.kind() == s.kind() && s.kind() != TypeJSONSchema && len(fallbacks) < fallbacksMax {
+			fallbacks = append(fallbacks, version)
+		}
+	}
+	return fallbacks
+}
+
+// Schema returns the schema that the codec was made for.
+func (c *Codec) Schema() *Schema { return c.schema }
 
 // Encode returns the framed bytes of a record, given its content as JSON. An error that matches ErrMismatch has the path of the
 // value that does not fit, and what the schema requires there.
@@ -35,7 +65,7 @@ func (c *Codec) Encode(json []byte) ([]byte, error) { return c.Serialize(nil, se
 
 // Serialize is Encode in the form of a serializer, for omnibus.ForTopic.
 func (c *Codec) Serialize(dst []byte, m serde.Meta, json []byte) ([]byte, error) {
-	return c.binding.write(dst, m, json)
+	return c.binding.writeOrFallBack(dst, m, json)
 }
 
 // jsonTextFormat is the format of records that are given as JSON.

@@ -6,7 +6,7 @@
 //
 // [Avro], [Protobuf] and [JSONSchema] write Go values. [JSON] and [Codec] write JSON text with a schema of any type.
 // [AvroDeserializer], [ProtobufDeserializer], [JSONSchemaDeserializer] and [Client.Decode] read records. docs/schemas.md is the
-// user's guide.
+// user's guide. [TopicSchemas] encodes the rows of an outbox.
 //
 // # How a record finds its schema
 //
@@ -21,6 +21,7 @@
 //	client.go, requests.go, cache.go      the registry: its addresses, and the lookups to it
 //	serializer.go, frame.go, contract.go  shared by all serializers
 //	codec.go, deserializer.go             JSON for any schema, and reading records
+//	topics.go                             JSON for many topics, with choices that a relay saves
 //	avro.go, avrofields.go, avroutf8.go   Go values as Avro, and checks that nothing of them is lost
 //	avroprecision.go, protonumbers.go     numbers that a float or a double would round
 //	avrobranch.go, avrotext.go            the branch of a union for a Go value

@@ -95,6 +95,13 @@ type schemaRef struct {
 	content  []byte // the record's content, without the frame for Avro and JSON
 }
 
+// SchemaIDOf returns the id or else the GUID of the schema that a record's key or value names, in front of data or in m.Headers. It does
+// not ask the registry. The error matches ErrFrame if data is not null.
+func SchemaIDOf(m serde.Meta, data []byte) (id int, guid string, err error) {
+	ref, err := parseSchemaRef(m, data)
+	return ref.id, ref.guid, err
+}
+
 // parseSchemaRef reads the schema's header or, without one, the frame. If there are several headers, the last one counts, as in Java.
 func parseSchemaRef(m serde.Meta, data []byte) (schemaRef, error) {
 	var header []byte

@@ -13,6 +13,7 @@ type options struct {
 	use            schemaSelector
 	number         int     // the id or the version, depending on use
 	own            *Schema // used instead of a schema made from the Go type
+	fallbacks      []*Schema
 	subject        SubjectStrategy
 	message        string
 	header         bool

@@ -79,8 +79,13 @@ func (s *serializer[T]) serialize(dst []byte, m serde.Meta, v T) ([]byte, error)
 	if b.err != nil {
 		return nil, b.err
 	}
+	return b.writeOrFallBack(dst, m, v)
+}
+
+// writeOrFallBack is like write, but also tries the previous versions: a value such as a map may have a field that only they have.
+func (b *boundEncoder[T]) writeOrFallBack(dst []byte, m serde.Meta, v T) ([]byte, error) {
 	out, err := b.write(dst, m, v)
-	if err != nil && errors.Is(err, ErrMismatch) { // a value such as a map may have a field that only the previous version has
+	if err != nil && errors.Is(err, ErrMismatch) {
 		for older := b.previous; older != nil; older = older.previous {
 			if out, err := older.write(dst, m, v); err == nil {
 				return out, nil

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/sr"
 )
@@ -23,6 +24,39 @@ func (c *Client) Versions(ctx context.Context, subject string) ([]int, error) {
 		return nil, withPackagePrefix(fmt.Errorf("versions of %s: %w", subject, err))
 	}
 	return versions, nil
+}
+
+// History returns a subject's latest version, followed by the earlier ones down to the number oldest, without deleted ones. Each call
+// asks the registry which these are.
+func (c *Client) History(ctx context.Context, subject string, oldest int) ([]*Schema, error) {
+	bounded, cancel := context.WithTimeout(ctx, c.config.Timeout)
+	defer cancel()
+	latest, err := c.fetch(bounded, subjectPath(subject)+"/versions/latest", new(apiSchema))
+	if err != nil {
+		return nil, withPackagePrefix(fmt.Errorf("%s: %w", latestCacheKey(subject), err))
+	}
+
+	history := []*Schema{latest}
+	if latest.Version <= oldest {
+		return history, nil
+	}
+	numbers, err := c.Versions(ctx, subject)
+	if err != nil {
+		return nil, err
+	}
+
+	slices.Sort(numbers)
+	for _, number := range slices.Backward(numbers) {
+		if number < oldest || number >= latest.Version {
+			continue
+		}
+		earlier, err := c.ByVersion(ctx, subject, number)
+		if err != nil {
+			return nil, err
+		}
+		history = append(history, earlier)
+	}
+	return history, nil
 }
 
 // VersionsOf returns the versions of all subjects that have the schema, including deleted ones. The client must have returned s.
