@@ -40,6 +40,8 @@ type checkpointExtras struct {
 	SizeLimit sizeLimit `json:"size_limit"`
 	// NotesOvertaken is false in the checkpoints of earlier versions: see overtakenNote.
 	NotesOvertaken bool `json:"notes_overtaken"`
+	// Schemas is nil unless a relay with Relay.Schemas has been active.
+	Schemas *savedSchemas `json:"schemas,omitempty"`
 	// Topics is read from the checkpoints themselves. It is empty until a relay has begun to send.
 	Topics map[string]struct{} `json:"topics,omitempty"`
 }
@@ -120,6 +122,7 @@ func (q *queue) writeCheckpoint(ctx context.Context, tx querier, checkpoints []b
 	now := checkpointExtras{Outbox: q.lease.savedIdentity, Gaps: slices.Collect(maps.Values(q.mu.gaps)), Vanished: q.mu.vanished, Timeline: q.timeline}
 	now.Created, now.Inventory, now.SizeLimit = q.created, inventoryOf(q.mu.pages, next), q.sizeLimit
 	now.NotesOvertaken = true
+	now.Schemas = q.mu.schemas
 	if q.mu.closed {
 		now.Unsent, now.Closed = max(q.mu.unsent, q.mu.lastForwarded+1), q.lease.generation
 	}

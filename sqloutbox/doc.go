@@ -32,6 +32,7 @@
 //  6. A statement for Postgres or MySQL runs in a transaction, or is one. That leaves nothing in its session except the active
 //     relay's lock, because a pooler may give each transaction another session.
 //  7. A statement that succeeds and changes fewer rows than it should is an error (noRowsAffectedError).
+//  8. A row is encoded only with schemas that were saved for its position, so every relay makes the same bytes of it (savedSchemas).
 //
 // Rows with the same key are sent in the order of their ids. In Postgres, a row's id is a number that it gets as its transaction
 // commits. In MySQL it gets its id once it has locked its key. Without these ([OrderInsert]), the order is right if a transaction inserts
@@ -47,6 +48,7 @@
 //   - A row's way: assigner.go gives it a position in queue.go, reader.go and source.go hand it to the forwarder, checkpoint.go saves
 //     how far that got, and sweep.go deletes it. reject.go moves a rejected row, and revoke.go handles one that others have changed.
 //     deferred.go keeps the rows of a blocked topic from getting positions. overtaken.go notes which rejected rows must not be retried.
+//     encode.go applies [Relay.Schemas], and pins.go saves which ones a row has.
 //   - Databases: statements.go, dialect.go, view.go, and postgres.go, mysql.go and sqlite.go. Their files _server.go have sessions and
 //     checks, _view.go Debezium's layout, _order.go the order of commits, and _backfill.go the statements of a backfill.
 //

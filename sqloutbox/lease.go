@@ -64,6 +64,7 @@ type lease struct {
 	waitingMax      int64      // see the constant
 	rowBytesMax     int64      // see sizeLimit
 	orderWarning    *sync.Once // of the Relay: see warnOfInsertOrder
+	encodes         bool       // there are Relay.Schemas
 }
 
 // relayState is the state of the active relay, as in the table.
@@ -321,10 +322,10 @@ func (l *lease) lockState(ctx context.Context, tx querier) error {
 	return l.updateState(ctx, tx, `update {_relay} set generation = generation{touch} where generation = $1`, l.generation)
 }
 
-// wasConverted reports whether the tables have got a newer version since the takeover, which this relay supports.
+// wasConverted reports whether the tables have got the version of the order of commits since the takeover.
 func (l *lease) wasConverted(ctx context.Context) bool {
 	now, err := l.readState(ctx)
-	return err == nil && now.version > l.version
+	return err == nil && l.version < orderVersion && now.version == orderVersion
 }
 
 // resign records that this relay is no longer active, so that others need not wait for leaseTimeout. If it ends with an

@@ -33,6 +33,8 @@ type queue struct {
 	log    *slog.Logger
 	tracer relayTracer // or nil
 
+	encoder *rowEncoder // nil if no relay has encoded the table's rows
+
 	sizeLimit sizeLimit
 	timeline  string                 // see checkTimeline
 	created   string                 // see checkReloaded
@@ -79,6 +81,8 @@ type queue struct {
 		rekeyed  bool            // some of them have another topic or key now
 		edited   map[uint64]bool // the first positions of pages that must be saved before rows are sent
 		vanished revokedSpans
+
+		schemas *savedSchemas // only the encoder changes it
 
 		unsent        uint64           // earlier relays handed over no row from this position on
 		lastForwarded uint64           // the last position that this relay handed over

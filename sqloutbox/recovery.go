@@ -53,6 +53,7 @@ func (l *lease) openQueue(ctx context.Context, again bool, log *slog.Logger) (*q
 		q.mu.unsent = before.Unsent
 	}
 	q.sizeLimit = before.SizeLimit.next(l.rowBytesMax, l.generation, q.mu.unsent)
+	q.loadSchemas(before.Schemas)
 	restored, err := q.hasRestoredPages(ctx, &before)
 	if err != nil {
 		return nil, err

@@ -283,10 +283,10 @@ func (q *queue) holdReason(position uint64, r *journal.Record) (reason string, e
 }
 
 // keySpansPartitions reports whether the rows of one key may be in several partitions. Then holdReason must decide about each of them. An
-// earlier relay may have ignored keys even if this one does not.
+// earlier relay may have ignored keys even if this one does not. An encoded key moves with the version of its schema.
 func (q *queue) keySpansPartitions(topic string, position uint64) bool {
 	spread, _ := q.mappingAt(topic, position)
-	return spread.IgnoresKeys(q.held.ignoreKeys)
+	return spread.IgnoresKeys(q.held.ignoreKeys) || q.encoder.encodesKeys(topic)
 }
 
 // holdLaterRowsLocked moves the rows of a key after a position that go to the same partition: rows that name that partition or, if

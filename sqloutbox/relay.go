@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/serde"
 )
 
 // Relay sends the committed rows of a table to Kafka, each exactly once. Rows with the same key are sent in order.
@@ -31,6 +32,11 @@ type Relay struct {
 	// RelaxedDurability lets the relay work although MySQL or MariaDB does not sync each commit. After a crash of the database,
 	// rows may then be sent twice. By default, Run returns an error.
 	RelaxedDurability bool
+	// Schemas encodes the keys and values of rows, which are JSON then: see registry.NewTopicSchemas. Null stays null. A row that does not
+	// fit is rejected. While Schemas fails, the rows that need it wait. By default, rows are sent as they are.
+	Schemas serde.Schemas
+	// SchemaRefresh is how often Schemas is asked for new versions. It is also asked before a row is rejected. Default 1 minute.
+	SchemaRefresh time.Duration
 
 	producer atomic.Pointer[omnibus.Producer]
 	working  atomic.Bool
@@ -169,6 +175,7 @@ func (r *Relay) runLease(ctx context.Context, table Table, log *slog.Logger, tro
 	l.rowBytesMax = requestBytesMax(r.Config)
 	l.orderWarning = &r.orderWarning
 	l.holdsKeys = r.HoldKeys
+	l.encodes = r.Schemas != nil
 	l.waitingMax = cmp.Or(r.waitingMax, waitingMax)
 	defer func() {
 		stop(nil) // limits the time for resign
@@ -191,6 +198,7 @@ func (r *Relay) runLease(ctx context.Context, table Table, log *slog.Logger, tro
 		return err
 	}
 	opened.Store(q)
+	q.encoder = newRowEncoder(working, q, r.Schemas, r.SchemaRefresh)
 	if r.HoldKeys {
 		err = q.enableKeyHolding(r.Config.IgnoreKeys)
 	} else {

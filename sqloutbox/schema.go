@@ -12,7 +12,14 @@ import (
 
 // formatVersion is the newest version of the relay's tables. A relay rejects newer ones. Version 2 added the checksums to the pages.
 // Version 3 added omnibus_id to a table of records, and two settings of Debezium. Tables get it only with one of these.
-const formatVersion = 3
+// Version 4 added savedSchemas. Tables get it before the first row is encoded.
+const formatVersion = 4
+
+// orderVersion and schemasVersion are the versions 3 and 4.
+const (
+	orderVersion   = 3
+	schemasVersion = 4
+)
 
 // checksumsVersion is the version to which a relay upgrades older tables.
 const checksumsVersion = 2

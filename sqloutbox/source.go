@@ -108,9 +108,17 @@ func (q *queue) Assign(position uint64, topic string, partition int32) (gap uint
 	return q.mu.gaps[to].Position
 }
 
+// Encode implements forwarder.Encoder.
+func (q *queue) Encode(position uint64, r *journal.Record) (forwarder.Encoding, error) {
+	if q.encoder == nil {
+		return forwarder.Encoding{Record: r}, nil
+	}
+	return q.encoder.encode(position, r)
+}
+
 func (q *queue) Admit(position uint64, r *journal.Record, _ bool) (a forwarder.Admission, err error) {
 	if q.held != nil {
-		a.Reject, err = q.holdReason(position, r)
+		a.Reject, err = q.holdReason(position, q.encoder.storedFormOf(r))
 	}
 	a.Callback = q.traceCallback(r)
 	return a, err

@@ -19,6 +19,9 @@ type sourceReader struct {
 	active  []*topicState // the topics that had records since the last call of checkPartitionCounts
 	headers []byte        // memory for the encoded headers of one record
 
+	encoder     Encoder              // or nil
+	unencodable map[*topicState]bool // the topics whose wait reason is an Encoding.Cause
+
 	first, second Reader
 	next          uint64 // the next position of the first reader
 	skipped       int64  // how many pending records the first reader skipped
@@ -46,7 +49,9 @@ const (
 )
 
 func newSourceReader(s *session) *sourceReader {
+	encoder, _ := s.Source.(Encoder)
 	return &sourceReader{
+		encoder: encoder, unencodable: make(map[*topicState]bool),
 		session: s, topics: make(map[string]*topicState), lagging: make(map[*partitionState]bool),
 		first: s.Source.ReadFrom(0), second: s.Source.ReadFrom(0), next: s.progress.next.Load(), pause: pauseMin, putTimeout: putTimeoutMax,
 	}
@@ -151,6 +156,18 @@ func (r *sourceReader) readNewRecords(ctx context.Context) (moved bool, err erro
 			r.markLagging(&t.all, position)
 			continue
 		}
+		if r.encoder != nil {
+			encoding, err := r.encode(t, record, position)
+			if err != nil {
+				return true, err
+			}
+			if encoding.Wait {
+				r.markLagging(&t.all, position)
+			}
+			if record = encoding.Record; record == nil {
+				continue
+			}
+		}
 		number := r.partitionOf(t, record, position)
 		p := r.partition(t, record.Topic, number)
 		if r.lagging[p] {
@@ -175,6 +192,26 @@ func (r *sourceReader) readNewRecords(ctx context.Context) (moved bool, err erro
 		}
 	}
 	return moved, nil
+}
+
+// encode calls the encoder, and keeps the topic's wait reason up to date.
+func (r *sourceReader) encode(t *topicState, stored *journal.Record, position uint64) (Encoding, error) {
+	encoding, err := r.encoder.Encode(position, stored)
+	switch {
+	case encoding.Cause != nil:
+		r.recordWaitReason(t.name, encoding.Cause, !r.unencodable[t])
+		r.unencodable[t] = true
+	case len(r.unencodable) > 0 && !encoding.Wait && position >= t.all.next:
+		r.clearEncodingFailure(t)
+	}
+	return encoding, err
+}
+
+func (r *sourceReader) clearEncodingFailure(t *topicState) {
+	if r.unencodable[t] {
+		delete(r.unencodable, t)
+		r.clearWaitReason(t.name)
+	}
 }
 
 // skipIfFinished skips a record that the saved checkpoints show as finished. Such a record must not wait for its topic, which may have
@@ -260,6 +297,11 @@ func (r *sourceReader) finishCatchUp() {
 			p.caughtUp.Store(true)
 		}
 	}
+	for t := range r.unencodable {
+		if !r.lagging[&t.all] { // the records that waited were removed from the source
+			r.clearEncodingFailure(t)
+		}
+	}
 	if len(r.lagging) == 0 {
 		r.skipped = 0 // some of them may have been removed from the source in the meantime
 	}
@@ -282,6 +324,23 @@ func (r *sourceReader) forwardSkipped(ctx context.Context, record *journal.Recor
 	if !t.ready {
 		t.all.waits = ofTopic
 		return ofTopic, nil
+	}
+	if r.encoder != nil {
+		encoding, err := r.encode(t, record, position)
+		if err != nil {
+			return false, err
+		}
+		if encoding.Wait {
+			t.all.next = position
+			t.all.waits = true
+			r.lagging[&t.all] = true
+			return true, nil
+		}
+		if record = encoding.Record; record == nil {
+			r.countSkipped(position, -1)
+			r.moved = true
+			return false, nil
+		}
 	}
 	if ofTopic {
 		t.all.next = position + 1

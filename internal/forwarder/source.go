@@ -41,6 +41,21 @@ type Source interface {
 	Close() error
 }
 
+// Encoder is a Source whose records are not stored as they are sent. One goroutine at a time calls it, for a topic's records in order.
+type Encoder interface {
+	// Encode returns the record that is sent for a stored one, which must be the same in every process. It is valid until the next
+	// call. Once Encode has returned a record for a position, it does not make that position wait.
+	Encode(position uint64, stored *journal.Record) (Encoding, error)
+}
+
+// Encoding is the result of Encoder.Encode. The zero value means that the source has rejected and removed the record.
+type Encoding struct {
+	Record *journal.Record
+	// Wait means that the record and the later ones of its topic cannot be sent yet. Cause is set if that is due to a failure.
+	Wait  bool
+	Cause error
+}
+
 // Records are the records of a source, in the order of their positions, which begin at 1.
 type Records interface {
 	State() State

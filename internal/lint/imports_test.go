@@ -38,6 +38,10 @@ var layers = []layer{
 		packages: []string{"metrics"}, mustNotUse: []string{"sqloutbox"},
 	},
 	{
+		reason:   "a program with an outbox may have no schemas",
+		packages: []string{"sqloutbox"}, mustNotUse: []string{"registry"},
+	},
+	{
 		reason:   "a judge shares no code with what it judges",
 		packages: []string{"internal/sim/model", "internal/sim/check"}, mustNotUse: []string{"..."},
 	},
