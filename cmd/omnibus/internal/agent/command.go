@@ -3,14 +3,18 @@
 package agent
 
 import (
+	"fmt"
 	"net"
+	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/observe"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/schema"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/service"
 	"github.com/omnibus-kafka/omnibus/internal/journal"
 )
@@ -31,6 +35,9 @@ type Options struct {
 	BytesMax int64
 	// OnDoubt is what to do if it is unknown which records a partition has.
 	OnDoubt string
+	// Schemas holds the flags for the topics' schemas. Register lets REST Proxy's clients register theirs.
+	Schemas  schema.TopicFlags
+	Register bool
 	// Observe holds the flags for watching the producer from outside.
 	Observe observe.Flags
 	// Log holds the flags for the log.
@@ -51,6 +58,9 @@ const longHelp = `Accept records from programs on this machine, store them on di
 
 A Kafka producer in any language sets bootstrap.servers=127.0.0.1:9192 and enable.idempotence=true. With --http, a program posts to
 /topics/TOPIC with an Idempotency-Key: one record, application/x-ndjson, envelopes, or a body of REST Proxy's v2.
+
+With --value-schema or --key-schema, posted JSON is encoded by the topic's schema in a registry, and the records of Kafka producers
+must carry an id of its subject. What does not fit is rejected at once.
 
 A response means that the records are on disk, and a retry adds no duplicates, even after kill -9 and during an outage of the cluster.
 There are no offsets, consumers or transactions. Records that Kafka rejects later are kept in DIR/refused: see omnibus journal.
@@ -83,6 +93,8 @@ func NewCmdAgent(f *cli.Factory) *cobra.Command {
 	flags.Int64Var(&o.BytesMax, "bytes-max", bytesMaxDefault, "`bytes` of waiting records at which further requests are rejected")
 	flags.StringVar(&o.OnDoubt, "on-doubt", onDoubtStop, "`what` to do if it is unknown which records a partition has: "+
 		"stop keeps its records, again resends those of the last second")
+	o.Schemas.AddTo(flags)
+	flags.BoolVar(&o.Register, "register", false, "register the schemas that clients of REST Proxy send as text")
 	o.Observe.AddTo(flags)
 	o.Log.AddTo(flags)
 	o.Connect.AddTo(flags)
@@ -97,10 +109,27 @@ func (o *Options) validate() error {
 	mistakes.Add(o.allowlist().Validate())
 	mistakes.AddIf(o.BytesMax < bytesMaxMin, "--bytes-max is %d, want at least %d", o.BytesMax, bytesMaxMin)
 	mistakes.AddIf(o.OnDoubt != onDoubtStop && o.OnDoubt != onDoubtAgain, "--on-doubt is %q, want %s or %s", o.OnDoubt, onDoubtStop, onDoubtAgain)
+	mistakes.Add(o.validateSchemas())
 	if o.Advertise != "" {
 		host, portText, _ := net.SplitHostPort(o.Advertise)
 		port, err := strconv.ParseUint(portText, 10, 16)
 		mistakes.AddIf(host == "" || port == 0 || err != nil, "--advertise is %q, want host:port", o.Advertise)
 	}
 	return mistakes.Err()
+}
+
+// validateSchemas also finds a rule whose topic is misspelt, which would leave the real topic without its schema.
+func (o *Options) validateSchemas() error {
+	rules, err := o.Schemas.Rules()
+	if err != nil || len(o.Topics) == 0 {
+		return err
+	}
+
+	for _, rule := range rules {
+		mayMatch := func(topic string) bool { return strings.Contains(topic, "*") || rule.Matches(topic) }
+		if !slices.ContainsFunc(o.Topics, mayMatch) {
+			return fmt.Errorf("%s is for %q, which matches none of --topics", rule.Flag(), rule.Topics)
+		}
+	}
+	return nil
 }

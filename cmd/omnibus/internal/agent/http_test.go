@@ -194,7 +194,8 @@ func TestHTTP_RejectsWithoutStoring(t *testing.T) {
 		{"orders", gzipped(large), "Content-Encoding: gzip", 413, "after decompression"},
 		{"orders", strings.Repeat("1\n", 200_001), ndjson, 413, "more than 200000 records"},
 		{"small", "1\n" + large[:931], ndjson, 413, "record 2 has 1001 bytes"},
-		{"orders", "x", "Content-Type: application/vnd.kafka.avro.v2+json", 415, "want application/"},
+		{"orders", "x", "Content-Type: application/vnd.kafka.avro.v1+json", 415, "want application/"},
+		{"orders", `{"value_schema_id":1,"records":[{"value":1}]}`, "Content-Type: application/vnd.kafka.avro.v2+json", 415, "no schema registry"},
 		{"orders", "x", "Content-Encoding: br", 415, "want gzip"},
 		{"compacted", `{"records":[{"key":1,"value":1},{"value":2}]}`, restJSON, 422, "record 2 has no key"},
 	} {

@@ -27,6 +27,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/agent/httpapi"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/agent/intake"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/agent/kafkaapi"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/schema"
 	"github.com/omnibus-kafka/omnibus/internal/forwarder"
 	stored "github.com/omnibus-kafka/omnibus/internal/journal"
 	"github.com/omnibus-kafka/omnibus/internal/journalsource"
@@ -63,7 +64,9 @@ func openOffline(t testing.TB) *offline {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { o.producer.Close() })
-	o.Store = intake.NewStore(o.producer, journal, intake.OpenCatalog(intake.CatalogConfig{Allowed: intake.Allowlist{"orders"}, Dir: dir, Log: log}), log)
+	topics := intake.OpenCatalog(intake.CatalogConfig{Allowed: intake.Allowlist{"orders"}, Dir: dir, Log: log})
+	schemas := intake.OpenSchemas(context.Background(), intake.SchemaConfig{Topics: new(schema.Topics)}, nil)
+	o.Store = intake.NewStore(o.producer, journal, topics, schemas, log)
 	return o
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/observe"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/schema"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/service"
 	"github.com/omnibus-kafka/omnibus/internal/ratelog"
 	"github.com/omnibus-kafka/omnibus/journal"
@@ -44,6 +45,7 @@ type agent struct {
 	kafka, http net.Listener // http is nil without --http
 	service     *service.Service
 	journal     *intake.Journal
+	schemas     *schema.Topics
 }
 
 // Run serves until ctx ends. The error carries the exit code.
@@ -67,6 +69,9 @@ func Run(ctx context.Context, f *cli.Factory, o *Options) (err error) {
 	}()
 	a := &agent{Options: o, factory: f, log: log, service: s}
 	a.journal = &intake.Journal{Journal: &journal.Journal{Dir: o.Dir, BytesMax: o.BytesMax, Again: o.OnDoubt == onDoubtAgain}}
+	if err := a.openSchemas(); err != nil {
+		return err
+	}
 	defer a.closeListeners()
 	if err := a.listen(); err != nil {
 		return err
@@ -81,6 +86,20 @@ func Run(ctx context.Context, f *cli.Factory, o *Options) (err error) {
 }
 
 func (o *Options) allowlist() intake.Allowlist { return o.Topics }
+
+// openSchemas also opens a registry that only the configuration names, because REST Proxy's clients name their schemas themselves.
+func (a *agent) openSchemas() (err error) {
+	if a.schemas, err = a.Schemas.Open(a.factory, &a.Connect, a.log, a.HTTP != ""); err != nil {
+		return err
+	}
+	if a.Register && a.HTTP == "" {
+		return cli.UsageError(errors.New("--register has no effect without --http"))
+	}
+	if a.Register && a.schemas.Registry == nil {
+		return cli.UsageError(fmt.Errorf("--register: %w", a.schemas.RegistryErr))
+	}
+	return nil
+}
 
 func (a *agent) listen() (err error) {
 	if a.kafka, err = a.listenTCP("--listen", a.Listen); err != nil {
@@ -141,7 +160,8 @@ func (a *agent) run(ctx context.Context, config omnibus.Config) error {
 		return cli.Fatal(err)
 	}
 	topics := intake.OpenCatalog(intake.CatalogConfig{Allowed: a.allowlist(), Cluster: cluster, Create: a.Connect.Embedded, Dir: a.Dir, Log: a.log})
-	store := intake.NewStore(producer, a.journal, topics, a.log)
+	schemas := intake.OpenSchemas(ctx, intake.SchemaConfig{Topics: a.schemas, Register: a.Register, Dir: a.Dir, Log: a.log}, a.allowlist())
+	store := intake.NewStore(producer, a.journal, topics, schemas, a.log)
 	store.Health = a.service
 	a.service.SetProducer(producer)
 	a.service.Register(store.Rejections)

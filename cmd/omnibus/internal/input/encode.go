@@ -63,16 +63,23 @@ func encodeContent(ctx context.Context, record *omnibus.Record, by Encoder, what
 // warnIfNoSchemaID calls warn if the content is text but consumers expect a schema id. It then returns an empty string, so that it
 // warns only once. Records copied from another topic have the id before their content or in a header.
 func (c *schemaEncoder) warnIfNoSchemaID(record *omnibus.Record, what, serializer string, content []byte) (left string) {
-	if serializer == "" || len(content) == 0 {
-		return serializer
-	}
-	if isBinary := content[0] < ' ' && !bytes.ContainsRune([]byte("\t\n\r"), rune(content[0])); isBinary {
+	if serializer == "" || !IsText(content) {
 		return serializer
 	}
 	if slices.ContainsFunc(record.Headers, func(h omnibus.Header) bool { return h.Key == "__"+what+"_schema_id" }) {
 		return serializer
 	}
-	c.warn(fmt.Sprintf("the %s is sent as text, and %s, whose consumers cannot read that: add --%[1]s-schema latest, "+
-		"which is equivalent to that class, or -X %[1]s.serializer=StringSerializer if you intend text", what, serializer))
+	c.warn(SerializerHint(what, serializer))
 	return ""
+}
+
+// IsText reports whether a key or value begins like text, and so not with a schema id.
+func IsText(content []byte) bool {
+	return len(content) > 0 && (content[0] >= ' ' || bytes.ContainsRune([]byte("\t\n\r"), rune(content[0])))
+}
+
+// SerializerHint returns the warning for a "key" or "value" that is text, although a setting names a serializer of a registry.
+func SerializerHint(what, serializer string) string {
+	return fmt.Sprintf("the %s is sent as text, and %s, whose consumers cannot read that: add --%[1]s-schema latest, "+
+		"which is equivalent to that class, or -X %[1]s.serializer=StringSerializer if you intend text", what, serializer)
 }

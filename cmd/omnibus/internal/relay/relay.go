@@ -13,6 +13,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/observe"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/schema"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/service"
 	"github.com/omnibus-kafka/omnibus/metrics"
 	"github.com/omnibus-kafka/omnibus/sqloutbox"
@@ -29,6 +30,8 @@ type Options struct {
 	OnRefused string
 	// RelaxedDurability is --relaxed-durability: work although MySQL does not sync each commit.
 	RelaxedDurability bool
+	// Schemas holds the flags for the topics' schemas.
+	Schemas schema.TopicFlags
 	// Observe holds the flags for watching the producer from outside.
 	Observe observe.Flags
 	// Log holds the flags for the log.
@@ -67,6 +70,7 @@ per key, and then delete them. Runs until Ctrl-C or SIGTERM. "omnibus relay init
 One relay per table is active; the others stand by and take over within 5 seconds. Nothing is lost or duplicated when a relay,
 the database or a broker is killed: a row stays in the table, with its sequence number, until Kafka has it.
 Rows that Kafka rejects permanently, for example because they are too large, move to the table ` + string(sqloutbox.DefaultTable) + `_refused.
+With --value-schema or --key-schema, rows are JSON that is encoded by the topic's schema in a registry. Those that do not fit move there too.
 
 Exit codes: 0 stopped by Ctrl-C or SIGTERM, 1 wrong usage or configuration, 3 the relay cannot continue.`,
 		Example: `  omnibus relay init postgres://localhost/shop
@@ -80,6 +84,9 @@ Exit codes: 0 stopped by Ctrl-C or SIGTERM, 1 wrong usage or configuration, 3 th
 			if o.OnRefused != onRefusedRow && o.OnRefused != onRefusedKey {
 				return cli.UsageError(fmt.Errorf("--on-refused is %q, want %s or %s", o.OnRefused, onRefusedRow, onRefusedKey))
 			}
+			if _, err := o.Schemas.Rules(); err != nil {
+				return err
+			}
 			return Run(cmd.Context(), f, o)
 		},
 	}
@@ -92,6 +99,7 @@ Exit codes: 0 stopped by Ctrl-C or SIGTERM, 1 wrong usage or configuration, 3 th
 		"permanently: only that row, or also all later rows with its key, to keep their order")
 	flags.BoolVar(&o.RelaxedDurability, "relaxed-durability", false, "run even if MySQL or MariaDB does not sync each commit; "+
 		"after a crash of the database, rows may be sent twice")
+	o.Schemas.AddTo(flags)
 	o.Observe.AddTo(flags)
 	o.Log.AddTo(flags)
 	o.Connect.AddTo(flags)
@@ -106,6 +114,10 @@ func Run(ctx context.Context, f *cli.Factory, o *Options) (err error) {
 		return cli.UsageError(err)
 	}
 	defer watchers.Close()
+	schemas, err := o.Schemas.Open(f, &o.Connect, f.Logger(), false)
+	if err != nil {
+		return err
+	}
 	target, err := o.Connect.OpenForProduce(ctx, f)
 	if err != nil {
 		return err
@@ -128,6 +140,10 @@ func Run(ctx context.Context, f *cli.Factory, o *Options) (err error) {
 	}
 	r := &sqloutbox.Relay{DB: db, Table: sqloutbox.Table(o.Table), Config: target.Config, Again: o.OnDoubt == onDoubtAgain,
 		HoldKeys: o.OnRefused == onRefusedKey, RelaxedDurability: o.RelaxedDurability}
+	if !schemas.IsEmpty() {
+		r.Schemas = schemas
+		r.SchemaRefresh = schemas.Refresh
+	}
 	polling, stop := context.WithCancel(ctx)
 	defer stop()
 	o.watch(polling, watchers, r)

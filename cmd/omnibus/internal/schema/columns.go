@@ -29,15 +29,6 @@ func cellTypesOf(schema *registry.Schema, message string) cellTypes {
 	return avroCellTypes(schema.Text)
 }
 
-// isStringSchema reports whether a schema is just a string, or a string or null.
-func isStringSchema(schema *registry.Schema) bool {
-	var named any
-	if schema == nil || schema.Type == registry.TypeProtobuf || json.Unmarshal([]byte(schema.Text), &named) != nil {
-		return false
-	}
-	return cellTypeOf(named) == table.Text
-}
-
 // lookup returns the form of a field. It returns Absent if the schema has fields but not this one.
 func (f cellTypes) lookup(name string) table.CellType {
 	form, ok := f[name]

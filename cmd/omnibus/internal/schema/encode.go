@@ -1,18 +1,13 @@
 package schema
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"math"
 	"slices"
-	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/omnibus-kafka/omnibus"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/table"
 	"github.com/omnibus-kafka/omnibus/registry"
 	"github.com/omnibus-kafka/omnibus/serde"
@@ -32,19 +27,15 @@ const unknownID = math.MaxInt32
 
 // encoder encodes keys or values by a schema.
 type encoder struct {
+	jsonRules
 	serialize     serde.Serializer[[]byte]
 	meta          serde.Meta
 	scratch       []byte
-	forms         cellTypes
-	onlyText      bool          // the schema accepts only text
 	headers       serde.Headers // headers of the last record
 	inHeader      bool          // the schema id is in a header
 	unregistered  bool          // the registry does not have the schema
 	resume        *resumeState  // nil unless later runs must write the same bytes
 	newSerializer func(more ...registry.Option) serde.Serializer[[]byte]
-	decimals      decimalAmbiguityCheck
-	times         avroTimeCheck
-	texts         fieldTexts
 	hasNewImports bool // so the registry could not be asked whether the schema is compatible
 	file          bool // the schema is from a file, which the user may have changed
 }
@@ -87,9 +78,7 @@ func newEncoder(ctx context.Context, client *registryClient, wanted *schemaSpec,
 		return nil, wanted.addHint(err)
 	}
 	found := schemaOf(ctx, client, wanted, own, meta)
-	e.forms, e.onlyText = cellTypesOf(found, wanted.message), isStringSchema(found)
-	e.times = newAvroTimeCheck(found)
-	e.texts.kinds = fieldKindsOf(found, e.forms)
+	e.jsonRules = newJSONRules(found, wanted.message)
 	if !wanted.avroJSON {
 		e.decimals = newDecimalAmbiguityCheck(found)
 	}
@@ -154,35 +143,14 @@ func (e *encoder) CellTypeOf(column string) table.CellType { return e.forms.look
 func (e *encoder) Encode(
 	ctx context.Context, tag uint64, headers []omnibus.Header, content []byte, text bool,
 ) ([]byte, []omnibus.Header, error) {
-	if e.texts.appliesTo(content) {
-		var err error
-		if content, err = e.texts.rewrite(content); err != nil {
-			return nil, nil, err
-		}
-	}
-	made, err := e.encodeWithSavedSchema(ctx, tag, headers, content)
-	if err != nil && text && (e.onlyText || !looksLikeJSON(content)) {
-		if quoted, quoteErr := jsontext.AppendQuote(nil, content); quoteErr == nil {
-			if asText, textErr := e.encodeWithSavedSchema(ctx, tag, headers, quoted); !errors.Is(textErr, registry.ErrMismatch) {
-				made, err = asText, textErr
-			}
-		}
-	}
+	made, err := e.apply(content, text, func(json []byte) ([]byte, error) { return e.encodeWithSavedSchema(ctx, tag, headers, json) })
 	switch {
 	case err == nil:
-		e.decimals.warnIfAmbiguous(content)
-		e.times.warnIfImplausible(content)
 		return made, e.updatedHeaders(headers), nil
 	case ctx.Err() != nil:
 		return nil, nil, context.Cause(ctx)
-	case !errors.Is(err, registry.ErrMismatch): // a registry error affects every record: skipping them all would lose them
-		return nil, nil, err
 	}
-
-	if _, needsFlag := e.texts.rewrite(bytes.Clone(content)); needsFlag != nil {
-		return nil, nil, needsFlag
-	}
-	return nil, nil, &input.SchemaMismatchError{Text: strings.TrimPrefix(err.Error(), "registry: "), Fix: e.decimals.hint(content)}
+	return nil, nil, err
 }
 
 func (e *encoder) encode(ctx context.Context, headers []omnibus.Header, content []byte) ([]byte, error) {
@@ -209,10 +177,4 @@ func (e *encoder) updatedHeaders(headers []omnibus.Header) []omnibus.Header {
 		list = append(list, omnibus.Header{Key: name, Value: value})
 	}
 	return list
-}
-
-// looksLikeJSON reports whether the content was certainly meant as JSON: an object, an array or a string in quotes.
-func looksLikeJSON(content []byte) bool {
-	content = bytes.TrimLeft(content, " \t\r\n")
-	return len(content) > 0 && bytes.IndexByte([]byte(`{["`), content[0]) >= 0
 }

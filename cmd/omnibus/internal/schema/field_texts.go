@@ -106,9 +106,13 @@ func (f *fieldTexts) configure(o *input.Options, isKey, avroJSON bool) {
 		f.zone, _ = o.Columns.Zone() // Validate has checked it
 	}
 
-	if avroJSON || o.Format == "avro" {
-		return
+	if !avroJSON && o.Format != "avro" {
+		f.checkAmbiguousTexts()
 	}
+}
+
+// checkAmbiguousTexts is for input that was not written with the schema.
+func (f *fieldTexts) checkAmbiguousTexts() {
 	for _, kind := range f.kinds {
 		f.checksClocks = f.checksClocks || kind == timeOfDayField
 		f.checksBytes = f.checksBytes || kind == bytesField

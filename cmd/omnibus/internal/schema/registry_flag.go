@@ -25,6 +25,9 @@ const (
 	embeddedURL = "http://embedded"
 )
 
+var errNoRegistry = errors.New("no schema registry: specify one with --registry http://host:8081, " +
+	urlVariable + " or " + urlSetting + " in the --config file")
+
 // RegistryFlag is --registry: the URLs of a schema registry, separated by commas. Empty means that the configuration has them.
 type RegistryFlag string
 
@@ -55,19 +58,19 @@ func (a RegistryFlag) open(factory *cli.Factory, cluster *connect.Flags) (*regis
 		config.Username, config.Password, config.TLS = "", "", nil // they are for another registry
 	}
 	if len(config.URLs) == 0 {
-		return nil, cli.UsageError(errors.New("no schema registry: specify one with --registry http://host:8081, " +
-			urlVariable + " or " + urlSetting + " in the --config file"))
+		return nil, cli.UsageError(errNoRegistry)
 	}
 	client, err := registry.New(config)
 	if err != nil {
 		return nil, cli.UsageError(err)
 	}
-	return &registryClient{Client: client, settings: said, addresses: addressesOf(&config)}, nil
+	return &registryClient{Client: client, config: config, settings: said, addresses: addressesOf(&config)}, nil
 }
 
 // registryClient is a registry with the user's settings for subject names.
 type registryClient struct {
 	*registry.Client
+	config    registry.Config
 	settings  map[string]string
 	addresses []string
 }

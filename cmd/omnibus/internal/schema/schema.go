@@ -1,5 +1,5 @@
 // Package schema converts JSON to records with a schema and back. It implements the flags --value-schema and --key-schema
-// of `omnibus produce`, and --decode of `omnibus consume`. The library's package registry does the encoding. This package
+// of `omnibus produce`, `agent` and `relay`, and --decode of `omnibus consume`. The library's package registry does the encoding. This package
 // finds the registry and the schema, and accepts what people type and save instead of JSON.
 package schema
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/agent/intake"
+	"github.com/omnibus-kafka/omnibus/registry"
 )
 
 // bodyFormat is the way in which a body holds records. The values are part of stored notes.
@@ -26,6 +27,10 @@ const (
 	formatRESTJSON   bodyFormat = "rest-json"
 	formatRESTBinary bodyFormat = "rest-binary"
 	formatRESTText   bodyFormat = "rest-text"
+
+	formatRESTAvro       bodyFormat = "rest-avro"
+	formatRESTProtobuf   bodyFormat = "rest-protobuf"
+	formatRESTJSONSchema bodyFormat = "rest-jsonschema"
 )
 
 const (
@@ -48,39 +53,67 @@ func formatForContentType(contentType string) (bodyFormat, error) {
 		return formatRESTBinary, nil
 	case "application/vnd.kafka.text.v2+json":
 		return formatRESTText, nil
+	case "application/vnd.kafka.avro.v2+json":
+		return formatRESTAvro, nil
+	case "application/vnd.kafka.protobuf.v2+json":
+		return formatRESTProtobuf, nil
+	case "application/vnd.kafka.jsonschema.v2+json":
+		return formatRESTJSONSchema, nil
 	}
 	if strings.HasPrefix(mediaType, "application/vnd.kafka") || strings.HasPrefix(mediaType, "application/vnd.omnibus") ||
 		strings.HasPrefix(mediaType, "multipart/") || strings.Contains(mediaType, ",") {
-		return "", intake.Unsupported.Errorf("Content-Type is %q, want %s (or binary or text in place of json), %s, application/x-ndjson, "+
-			"or the type of one value", contentType, typeRESTJSON, typeEnvelope)
+		return "", intake.Unsupported.Errorf("Content-Type is %q, want %s (or binary, text, avro, protobuf or jsonschema in place of json), "+
+			"%s, application/x-ndjson, or the type of one value", contentType, typeRESTJSON, typeEnvelope)
 	}
 	return formatRaw, nil
 }
 
 func (f bodyFormat) isREST() bool {
-	return f == formatRESTJSON || f == formatRESTBinary || f == formatRESTText
+	return f == formatRESTJSON || f == formatRESTBinary || f == formatRESTText || f.schemaType() != ""
+}
+
+// schemaType returns the type of schema that a format of REST Proxy has, or "".
+func (f bodyFormat) schemaType() registry.Type {
+	switch f {
+	case formatRESTAvro:
+		return registry.TypeAvro
+	case formatRESTProtobuf:
+		return registry.TypeProtobuf
+	case formatRESTJSONSchema:
+		return registry.TypeJSONSchema
+	}
+	return ""
+}
+
+// contentForm returns what the format's keys and values are.
+func (f bodyFormat) contentForm() intake.ContentForm {
+	switch f {
+	case formatRaw, formatEnvelope, formatRESTBinary, formatRESTText:
+		return intake.Text
+	}
+	return intake.JSON
 }
 
 // decode adds the records of a body to the workspace. They point into the body or the workspace.
-func (f bodyFormat) decode(body []byte, defaults omnibus.Record, w *intake.DecodeWorkspace) error {
+func (f bodyFormat) decode(body []byte, defaults omnibus.Record, w *intake.DecodeWorkspace, e *intake.Encoding) error {
 	if f != formatRaw {
 		body = bytes.TrimPrefix(body, []byte("\uFEFF")) // the byte order mark that programs on Windows write
 	}
 	switch {
 	case f.isREST():
-		return decodeREST(body, f, defaults, w)
+		return decodeREST(body, f, defaults, w, e)
 	case f == formatEnvelope:
 		return decodeEnvelopes(body, defaults, w)
 	case f == formatNDJSON:
 		return forEachLine(body, func(line []byte) error {
-			if err := checkJSON(line); err != nil {
+			if err := checkValue(line, e); err != nil {
 				return fmt.Errorf("is not valid JSON: %w", err)
 			}
 			defaults.Value = line
 			return addRecord(w, defaults)
 		})
 	case f == formatJSON:
-		if err := checkJSON(body); err != nil {
+		if err := checkValue(body, e); err != nil {
 			return intake.Malformed.Errorf("the body is not valid JSON: %v", err)
 		}
 		if isRESTBody(body) {
@@ -120,6 +153,14 @@ var (
 	errTrailingText = errors.New("unexpected text after the value")
 )
 
+// checkValue is checkJSON, unless an encoder is going to parse the value anyway.
+func checkValue(text []byte, e *intake.Encoding) error {
+	if e.ParsesValues() {
+		return nil
+	}
+	return checkJSON(text)
+}
+
 func checkJSON(text []byte) error {
 	switch {
 	case !utf8.Valid(text):
@@ -148,9 +189,9 @@ func addHeader(w *intake.DecodeWorkspace, h omnibus.Header) error {
 }
 
 // respond writes the response to a request that is stored.
-func (f bodyFormat) respond(w http.ResponseWriter, records int, repeated bool) {
+func (f bodyFormat) respond(w http.ResponseWriter, records int, repeated bool, e *intake.Encoding) {
 	if f.isREST() {
-		respondREST(w, records)
+		respondREST(w, records, e.SchemaID(&e.Key), e.SchemaID(&e.Value))
 		return
 	}
 	w.Header().Set("Content-Type", "application/json")

@@ -39,6 +39,8 @@ type request struct {
 	codec          recordbatch.Codec
 	idempotencyKey string
 	trace          []omnibus.Header
+	event          []omnibus.Header // the attributes of a CloudEvent
+	encoding       intake.Encoding
 	async          bool // Strimzi's parameter for a response without a body
 }
 
@@ -51,6 +53,8 @@ func handlePost(w http.ResponseWriter, r *http.Request, store *intake.Store) err
 	if err != nil {
 		return err
 	}
+	q.encoding = store.Schemas.NewEncoding(q.defaults.Topic, q.format.contentForm())
+	q.encoding.Type = q.format.schemaType()
 	receipt, records, err := q.storeRecords(r.Body, store)
 	if err != nil {
 		return err
@@ -65,7 +69,7 @@ func handlePost(w http.ResponseWriter, r *http.Request, store *intake.Store) err
 	if q.async {
 		w.WriteHeader(http.StatusNoContent)
 	} else {
-		q.format.respond(w, records, receipt.Duplicate)
+		q.format.respond(w, records, receipt.Duplicate, &q.encoding)
 	}
 	return nil
 }
@@ -94,7 +98,23 @@ func parseRequest(r *http.Request) (q request, err error) {
 		return q, err
 	}
 	q.defaults.Topic, q.trace = r.PathValue("topic"), traceHeaders(r.Header)
+	if err := q.parseCloudEvent(r.Header); err != nil {
+		return q, err
+	}
 	return q, q.parseParameters(r)
+}
+
+// parseCloudEvent reads the attributes of an event. Envelopes and REST Proxy's records are not the data of one.
+func (q *request) parseCloudEvent(header http.Header) (err error) {
+	if q.format == formatEnvelope || q.format.isREST() {
+		return nil
+	}
+
+	q.event, err = cloudEventHeaders(header)
+	if q.event != nil && q.format == formatNDJSON { // an event is one record
+		q.format = formatRaw
+	}
+	return err
 }
 
 // parseParameters reads the query, and the partition of the path.
@@ -145,16 +165,24 @@ func (q *request) storeRecords(from io.Reader, store *intake.Store) (receipt int
 	}
 	defer body.Release()
 	topic := store.Topics.Topic(q.defaults.Topic) // it may wait, so before a workspace is taken
+	err = q.encoding.Try(func() (err error) {
+		receipt, records, err = q.storeBody(body.Bytes, topic, store)
+		return err
+	})
+	return receipt, records, err
+}
+
+func (q *request) storeBody(body []byte, topic *intake.Topic, store *intake.Store) (receipt intake.Receipt, records int, err error) {
 	workspace, err := store.AcquireWorkspace()
 	if err != nil {
 		return receipt, 0, err
 	}
 	defer workspace.Release()
-	plain, err := q.decode(body.Bytes, workspace)
+	plain, err := q.decode(body, workspace)
 	if err != nil {
 		return receipt, 0, err
 	}
-	receipt, err = store.Put(topic, workspace.Records, q.dedupKey(plain))
+	receipt, err = store.Put(topic, workspace, &q.encoding, q.dedupKey(plain))
 	return receipt, len(workspace.Records), err
 }
 
@@ -164,7 +192,12 @@ func (q *request) decode(body []byte, w *intake.DecodeWorkspace) (plain []byte, 
 	if plain, err = w.Decompress(q.codec, body); err != nil {
 		return nil, err
 	}
-	if err := q.format.decode(plain, q.defaults, w); err != nil {
+	defaults := q.defaults
+	defaults.Headers = q.event
+	if q.encoding.Value.HasSchema() {
+		defaults.Headers = withBinaryContentType(q.event)
+	}
+	if err := q.format.decode(plain, defaults, w, &q.encoding); err != nil {
 		return nil, err
 	}
 	if len(w.Records) == 0 {
@@ -185,12 +218,17 @@ func (q *request) dedupKey(body []byte) intake.DedupKey {
 	partition, explicit := q.defaults.Partition.Explicit()
 	fmt.Fprintf(content, "%s %t %d %t %x\n", q.format, explicit, partition, q.defaults.Key != nil, q.defaults.Key)
 	content.Write(body)
-	value := content.Sum(nil)[:hashBytes]
+	withoutEvent := content.Sum(nil)[:hashBytes] // notes of releases that dropped the attributes have this
+	value := withoutEvent
+	if q.event != nil {
+		fmt.Fprintf(content, "\n%q", q.event)
+		value = content.Sum(nil)[:hashBytes]
+	}
 	return intake.DedupKey{Name: string(name[:hashBytes]), TTL: idempotencyKeyTTL, Next: func(previous []byte) ([]byte, error) {
 		switch {
 		case previous == nil:
 			return value, nil
-		case bytes.Equal(previous, value):
+		case bytes.Equal(previous, value), bytes.Equal(previous, withoutEvent):
 			return nil, nil
 		}
 		return nil, intake.Invalid.Errorf("Idempotency-Key %.100q was used for other records: give each request its own", q.idempotencyKey)

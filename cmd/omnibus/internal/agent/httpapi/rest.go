@@ -33,17 +33,18 @@ type restDecoder struct {
 	body      []byte
 	format    bodyFormat
 	workspace *intake.DecodeWorkspace
+	encoding  *intake.Encoding // gets the schemas that the body names
 }
 
-func newRESTDecoder(body []byte, format bodyFormat, w *intake.DecodeWorkspace) restDecoder {
-	return restDecoder{jsontext.NewDecoder(bytes.NewBuffer(body), anyJSON...), body, format, w}
+func newRESTDecoder(body []byte, format bodyFormat, w *intake.DecodeWorkspace, e *intake.Encoding) restDecoder {
+	return restDecoder{jsontext.NewDecoder(bytes.NewBuffer(body), anyJSON...), body, format, w, e}
 }
 
-func decodeREST(body []byte, format bodyFormat, defaults omnibus.Record, w *intake.DecodeWorkspace) error {
+func decodeREST(body []byte, format bodyFormat, defaults omnibus.Record, w *intake.DecodeWorkspace, e *intake.Encoding) error {
 	if !utf8.Valid(body) {
 		return intake.Malformed.Errorf("the body is not valid JSON: %v", errNotUTF8)
 	}
-	d := newRESTDecoder(body, format, w)
+	d := newRESTDecoder(body, format, w, e)
 	err := d.decodeBody(func() error {
 		r, err := d.decodeRecord(defaults)
 		if err != nil {
@@ -62,7 +63,7 @@ func isRESTBody(body []byte) bool {
 	if !bytes.Contains(body, []byte(`"records"`)) {
 		return false
 	}
-	d, hasValue := newRESTDecoder(body, formatRESTJSON, nil), false
+	d, hasValue := newRESTDecoder(body, formatRESTJSON, nil, nil), false
 	err := d.decodeBody(func() error {
 		return d.decodeObject(recordMembers, func(name string) error {
 			hasValue = hasValue || name == "value"
@@ -75,10 +76,13 @@ func isRESTBody(body []byte) bool {
 // decodeBody calls record before each record.
 func (d *restDecoder) decodeBody(record func() error) error {
 	err := d.decodeObject(bodyMembers, func(name string) error {
-		if name != "records" {
+		switch {
+		case name == "records":
+			return d.decodeArray(record)
+		case d.format.schemaType() == "":
 			return d.SkipValue() // REST Proxy ignores schemas in these formats
 		}
-		return d.decodeArray(record)
+		return d.decodeSchema(name)
 	})
 	if err != nil {
 		return err
@@ -86,6 +90,34 @@ func (d *restDecoder) decodeBody(record func() error) error {
 	if _, end := d.ReadToken(); end != io.EOF {
 		return errTrailingText
 	}
+	return nil
+}
+
+// decodeSchema reads a member with the text or the id of a schema.
+func (d *restDecoder) decodeSchema(name string) error {
+	value, err := d.readValue()
+	if err != nil || value == nil {
+		return err
+	}
+	part := &d.encoding.Value
+	if strings.HasPrefix(name, "key") {
+		part = &d.encoding.Key
+	}
+
+	if !strings.HasSuffix(name, "_id") {
+		text, err := d.decodeContent(value, formatRESTText)
+		if err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
+		part.NamedText = string(text)
+		return nil
+	}
+
+	id, err := strconv.ParseInt(strings.Trim(string(value), `"`), 10, 32)
+	if err != nil || id < 1 {
+		return fmt.Errorf("%s is %.40s, want a number from 1", name, value)
+	}
+	part.NamedID = int(id)
 	return nil
 }
 
@@ -99,7 +131,7 @@ func (d *restDecoder) decodeRecord(r omnibus.Record) (omnibus.Record, error) {
 		value, err := d.readValue()
 		switch {
 		case err != nil, value == nil:
-		case name == "key" && d.format == formatRESTJSON:
+		case name == "key" && d.isKeyStoredAsJSON():
 			r.Key = d.formatKey(value)
 		case name == "key":
 			r.Key, err = d.decodeContent(value, d.format)
@@ -158,6 +190,11 @@ func (d *restDecoder) readValue() (jsontext.Value, error) {
 	return d.body[end-len(value) : end : end], nil // the decoder's slice is valid only until its next call
 }
 
+// isKeyStoredAsJSON reports whether the spelling of a key decides its partition.
+func (d *restDecoder) isKeyStoredAsJSON() bool {
+	return d.format == formatRESTJSON && !d.encoding.Key.HasSchema() || d.format == formatRESTJSONSchema
+}
+
 func (d *restDecoder) formatKey(key jsontext.Value) []byte {
 	w, start := d.workspace, len(d.workspace.Bytes)
 	w.Bytes = appendLikeJackson(w.Bytes, key)
@@ -167,7 +204,7 @@ func (d *restDecoder) formatKey(key jsontext.Value) []byte {
 // decodeContent returns the bytes that a JSON value stands for in a format.
 func (d *restDecoder) decodeContent(value jsontext.Value, format bodyFormat) ([]byte, error) {
 	switch {
-	case value == nil || format == formatRESTJSON:
+	case value == nil || format == formatRESTJSON || format.schemaType() != "":
 		return value, nil
 	case value.Kind() != '"':
 		return nil, fmt.Errorf("%.40s is not a string", value)
@@ -229,19 +266,26 @@ func (d *restDecoder) expectToken(kind jsontext.Kind) error {
 const (
 	restEntry = `{"partition":-1,"offset":-1,"error_code":null,"error":null}`
 	restStart = `{"offsets":[` + restEntry
-	restEnd   = `],"key_schema_id":null,"value_schema_id":null}` + "\n"
 )
 
 // restEntries has many further entries, so that a response needs few writes.
 var restEntries = bytes.Repeat([]byte(","+restEntry), 1000)
 
-func respondREST(w http.ResponseWriter, records int) {
+func respondREST(w http.ResponseWriter, records, keySchemaID, valueSchemaID int) {
+	end := `],"key_schema_id":` + idOrNull(keySchemaID) + `,"value_schema_id":` + idOrNull(valueSchemaID) + "}\n"
 	size := (records - 1) * (len(restEntry) + 1)
 	w.Header().Set("Content-Type", "application/vnd.kafka.v2+json")
-	w.Header().Set("Content-Length", strconv.Itoa(len(restStart)+size+len(restEnd)))
+	w.Header().Set("Content-Length", strconv.Itoa(len(restStart)+size+len(end)))
 	io.WriteString(w, restStart)
 	for ; size > 0; size -= len(restEntries) {
 		w.Write(restEntries[:min(size, len(restEntries))])
 	}
-	io.WriteString(w, restEnd)
+	io.WriteString(w, end)
+}
+
+func idOrNull(id int) string {
+	if id == 0 {
+		return "null"
+	}
+	return strconv.Itoa(id)
 }

@@ -22,8 +22,8 @@ const (
 	headerBytesMax = 16 << 10
 	// discardBytesMax is how much of a rejected body is read.
 	discardBytesMax = 1 << 30
-	// responseTimeout covers all waits of a request.
-	responseTimeout = 2*intake.TransferTimeout + 4*intake.WaitTimeout + intake.SyncTimeout
+	// responseTimeout covers all waits of a request, also those for the registry and of a second attempt.
+	responseTimeout = 2*intake.TransferTimeout + 14*intake.WaitTimeout + intake.SyncTimeout
 
 	tooManyConnections = "HTTP/1.1 503 Service Unavailable\r\nRetry-After: 1\r\nConnection: close\r\nContent-Length: 0\r\n\r\n"
 )

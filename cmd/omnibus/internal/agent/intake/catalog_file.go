@@ -59,18 +59,22 @@ func (c *TopicCatalog) save() error {
 	if err != nil || bytes.Equal(text, c.saved) {
 		return err
 	}
-	path := filepath.Join(c.Dir, fileName)
+	if err := replaceFile(filepath.Join(c.Dir, fileName), text); err != nil {
+		return err
+	}
+	c.saved = text
+	return nil
+}
+
+// replaceFile replaces one of the agent's own files as a whole.
+func replaceFile(path string, text []byte) error {
 	if err := cmp.Or(checkReplaceable(path), checkReplaceable(path+".next")); err != nil {
 		return err
 	}
-	err = sysfile.ReplaceFile(path, ".next", func(f *os.File) error {
+	return sysfile.ReplaceFile(path, ".next", func(f *os.File) error {
 		_, err := f.Write(text)
 		return err
 	})
-	if err == nil {
-		c.saved = text
-	}
-	return err
 }
 
 // checkReplaceable returns an error if a file exists that no agent has written, or begun to write.

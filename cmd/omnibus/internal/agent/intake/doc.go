@@ -1,8 +1,8 @@
-// Package intake is what the agent's two listeners share: it checks records against their topic, stores them in the journal once,
-// and limits connections and memory.
+// Package intake is what the agent's two listeners share: it encodes records by their schemas, checks them against their topic, stores
+// them in the journal once, and limits connections and memory.
 //
 //	listener ──▶ ReadBody ──▶ Workspace ──▶ Put ──▶ Receipt.WaitDurable ──▶ response
-//	             memory       decode        check, append            the disk
+//	             memory       decode        encode, check, append    the disk
 //
 // Every error of a request is a [*Rejection], and means that nothing was stored. The exception is the error of Receipt.WaitDurable: the
 // records may still reach the disk, so the listener closes the connection without a response.
@@ -22,7 +22,7 @@ const (
 	TransferTimeout = 10 * time.Second
 	// IdleTimeout limits the time between two requests. It is Kafka's default.
 	IdleTimeout = 10 * time.Minute
-	// WaitTimeout limits each wait for memory, for a topic's metadata, and for room in the journal.
+	// WaitTimeout limits each wait for memory, for a topic's metadata, for the registry, and for room in the journal.
 	WaitTimeout = 2 * time.Second
 	// SyncTimeout limits the wait for the disk.
 	SyncTimeout = 30 * time.Second

@@ -58,6 +58,12 @@ func (s *Store) recordFull(topic string, full *journalsource.FullError) error {
 
 // Refusals returns the topics whose records are rejected for the time being, each with the cause.
 func (s *Store) Refusals() map[string]error {
+	refusals := s.journalRefusals()
+	s.Schemas.addRefusals(refusals)
+	return refusals
+}
+
+func (s *Store) journalRefusals() map[string]error {
 	refusals := make(map[string]error)
 	for topic, failure := range s.fullTopics.Range {
 		if failure := failure.(*journalFailure); time.Since(failure.at) < failureLifetime && !s.hasShrunkSince(failure) {
@@ -82,7 +88,7 @@ func (s *Store) Err() error {
 		return f.err
 	}
 
-	refusals := s.Refusals()
+	refusals := s.journalRefusals()
 	names := s.Topics.Allowed.names()
 	isAccepted := func(topic string) bool { return refusals[topic] == nil }
 	if len(names) == 0 || slices.ContainsFunc(names, isAccepted) {

@@ -70,7 +70,7 @@ func TestLimits_KnowTheOlderTimestampSetting(t *testing.T) {
 
 func TestWorkspace_TurnsADecodersPanicIntoARejection(t *testing.T) {
 	var log bytes.Buffer
-	w, _ := NewStore(nil, nil, nil, slog.New(slog.NewTextHandler(&log, nil))).AcquireWorkspace()
+	w, _ := NewStore(nil, nil, nil, nil, slog.New(slog.NewTextHandler(&log, nil))).AcquireWorkspace()
 	defer w.Release()
 	decode := func() (err error) {
 		defer w.RecoverDecoder(&err)
@@ -83,7 +83,7 @@ func TestWorkspace_TurnsADecodersPanicIntoARejection(t *testing.T) {
 
 func TestReadBody_RejectsWhileTheMemoryIsInUse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, largest := NewStore(nil, nil, nil, discard), make([]byte, BodyBytesMax)
+		store, largest := NewStore(nil, nil, nil, nil, discard), make([]byte, BodyBytesMax)
 		var held []*Body
 		for range bufferedBytesMax / BodyBytesMax {
 			body, err := store.ReadBody(bytes.NewReader(largest))

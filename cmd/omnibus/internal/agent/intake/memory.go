@@ -12,6 +12,7 @@ import (
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
+	"github.com/omnibus-kafka/omnibus/serde"
 )
 
 const bufferBytesMin = 16 << 10
@@ -118,8 +119,9 @@ type DecodeWorkspace struct {
 	// Bytes has the keys and values that are not in the body as they are.
 	Bytes []byte
 
-	plain []byte
-	store *Store
+	plain        []byte
+	serdeHeaders serde.Headers // of one record
+	store        *Store
 }
 
 var workspaces = sync.Pool{New: func() any { return new(DecodeWorkspace) }}
@@ -162,6 +164,7 @@ func (w *DecodeWorkspace) RecoverDecoder(err *error) {
 func (w *DecodeWorkspace) Release() {
 	clear(w.Records) // they point into the body
 	clear(w.Headers)
+	w.serdeHeaders.Reset()
 	w.Records, w.Headers, w.Bytes = w.Records[:0], w.Headers[:0], w.Bytes[:0]
 	w.store.decoding.Release(1)
 	workspaces.Put(w)

@@ -15,7 +15,8 @@ type Reason struct {
 	// REST is the error_code of REST Proxy, if that differs from the status.
 	REST int
 
-	ofTopic bool // tells TopicBlocked from NoSpace
+	ofTopic  bool // tells TopicBlocked from NoSpace
+	ofSchema bool // tells SchemaUnknown from both
 }
 
 // The reasons for a rejection. Clients retry those with status 503.
@@ -31,6 +32,7 @@ var (
 	NoSpace         = Reason{Status: http.StatusServiceUnavailable, Kafka: kerr.KafkaStorageError}
 	TopicBlocked    = Reason{Status: http.StatusServiceUnavailable, Kafka: kerr.KafkaStorageError, ofTopic: true}
 	MetadataMissing = Reason{Status: http.StatusServiceUnavailable, Kafka: kerr.LeaderNotAvailable}
+	SchemaUnknown   = Reason{Status: http.StatusServiceUnavailable, Kafka: kerr.KafkaStorageError, ofSchema: true}
 )
 
 // Rejection is the error of a request of which nothing was stored.

@@ -19,8 +19,9 @@ import (
 
 // Store adds requests to the journal of a producer.
 type Store struct {
-	Topics *TopicCatalog
-	Log    *slog.Logger
+	Topics  *TopicCatalog
+	Schemas *SchemaCatalog
+	Log     *slog.Logger
 	// Health serves GET /health.
 	Health http.Handler
 	// Rejections is the metric of CountRejection.
@@ -50,9 +51,10 @@ type dedupEntry struct {
 }
 
 // NewStore returns a store. The producer must have the journal, and a MaxBlock of WaitTimeout.
-func NewStore(producer *omnibus.Producer, journal *Journal, topics *TopicCatalog, log *slog.Logger) *Store {
+func NewStore(producer *omnibus.Producer, journal *Journal, topics *TopicCatalog, schemas *SchemaCatalog, log *slog.Logger) *Store {
 	return &Store{
-		Topics: topics, Log: log, Rejections: newRejectionCounter(), producer: producer, journal: journal, active: make(map[string]*dedupEntry),
+		Topics: topics, Schemas: schemas, Log: log, Rejections: newRejectionCounter(),
+		producer: producer, journal: journal, active: make(map[string]*dedupEntry),
 		buffered: semaphore.NewWeighted(bufferedBytesMax), decoding: semaphore.NewWeighted(workspacesMax),
 	}
 }
@@ -76,22 +78,22 @@ type Receipt struct {
 	stored *omnibus.Delivery // nil if the records are known to be on the disk
 }
 
-// Put adds one or more records of a topic to the journal, all or none. It keeps no reference to them.
-func (s *Store) Put(topic *Topic, records []omnibus.Record, id DedupKey) (Receipt, error) {
+// Put encodes the records of a workspace and adds them to the journal, all or none. It keeps no reference to them.
+func (s *Store) Put(topic *Topic, w *DecodeWorkspace, e *Encoding, id DedupKey) (Receipt, error) {
 	if id.Name == "" {
-		stored, err := s.enqueue(topic, records, omnibus.JournalNote{})
+		stored, err := s.enqueue(topic, w, e, omnibus.JournalNote{})
 		return Receipt{store: s, stored: &stored}, err
 	}
 	receipt := Receipt{store: s, note: s.acquireDedupEntry(id.Name)}
-	if err := s.putDeduplicated(&receipt, topic, records, id); err != nil {
+	if err := s.putDeduplicated(&receipt, topic, w, e, id); err != nil {
 		s.releaseDedupEntry(receipt.note)
 		return Receipt{}, err
 	}
 	return receipt, nil
 }
 
-// putDeduplicated looks for a repetition first: that must succeed even if the topic would no longer accept the records.
-func (s *Store) putDeduplicated(receipt *Receipt, topic *Topic, records []omnibus.Record, id DedupKey) error {
+// putDeduplicated looks for a repetition first: that must succeed even if the topic or its schema would no longer accept the records.
+func (s *Store) putDeduplicated(receipt *Receipt, topic *Topic, w *DecodeWorkspace, e *Encoding, id DedupKey) error {
 	note := receipt.note
 	note.mu.Lock()
 	defer note.mu.Unlock()
@@ -104,7 +106,7 @@ func (s *Store) putDeduplicated(receipt *Receipt, topic *Topic, records []omnibu
 		return err
 	}
 	if receipt.Duplicate = next == nil; !receipt.Duplicate {
-		stored, err := s.enqueue(topic, records, omnibus.JournalNote{Name: id.Name, Value: next, Keep: id.TTL})
+		stored, err := s.enqueue(topic, w, e, omnibus.JournalNote{Name: id.Name, Value: next, Keep: id.TTL})
 		if err != nil {
 			return err
 		}
@@ -131,7 +133,15 @@ func (s *Store) dedupValue(note *dedupEntry) ([]byte, error) {
 	return value, nil
 }
 
-func (s *Store) enqueue(topic *Topic, records []omnibus.Record, note omnibus.JournalNote) (omnibus.Delivery, error) {
+func (s *Store) enqueue(topic *Topic, w *DecodeWorkspace, e *Encoding, note omnibus.JournalNote) (omnibus.Delivery, error) {
+	if topic.err != nil {
+		return omnibus.Delivery{}, topic.err
+	}
+	if err := e.apply(w); err != nil {
+		return omnibus.Delivery{}, err
+	}
+
+	records := w.Records
 	if topic.checkRecords(records) != nil { // a limit may have been raised, or a partition added
 		if err := s.Topics.refreshIfStale(topic).checkRecords(records); err != nil {
 			return omnibus.Delivery{}, err

@@ -142,16 +142,22 @@ func (r *produceRequest) readBatch(topic *intake.Topic, partition int32, size in
 		return err
 	}
 	defer body.Release()
+
+	encoding := r.Store.Schemas.NewEncoding(topic.Name, intake.Encoded)
+	return encoding.Try(func() error { return r.storeBatch(topic, partition, body.Bytes, &encoding, start) })
+}
+
+func (r *produceRequest) storeBatch(topic *intake.Topic, partition int32, body []byte, encoding *intake.Encoding, start int32) error {
 	workspace, err := r.Store.AcquireWorkspace()
 	if err != nil {
 		return err
 	}
 	defer workspace.Release()
-	batch, err := decodeBatch(body.Bytes, topic.Name, partition, workspace)
+	batch, err := decodeBatch(body, topic.Name, partition, workspace)
 	if err != nil {
 		return err
 	}
-	receipt, err := r.Store.Put(topic, workspace.Records, r.dedupKey(batch, topic.Name, partition, workspace.Records, start))
+	receipt, err := r.Store.Put(topic, workspace, encoding, r.dedupKey(batch, topic.Name, partition, workspace.Records, start))
 	if err == nil {
 		*r.receipts = append(*r.receipts, receipt)
 	}
