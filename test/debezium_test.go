@@ -65,7 +65,7 @@ type compared struct {
 	arguments []string        // of Debezium, after the brokers
 	processes func() []string // of the database
 	// events is a query for outboxTable.insert, with a format for the aggregate type and the number of rows. timedEvent is one for the
-	// aggregate type and the number of one row. afterDebezium may be "".
+	// aggregate type and the number of one row. The last two may be "".
 	events, timedEvent, afterDebezium string
 
 	layouts []outboxTable // that omnibus sends
@@ -75,15 +75,7 @@ type compared struct {
 
 // TestPerfRelayBesideDebezium measures both relays with the same database, table and rows, and one node of Kafka.
 func TestPerfRelayBesideDebezium(t *testing.T) {
-	text := os.Getenv(debeziumVariable)
-	if text == "" {
-		t.Skip(debeziumVariable + " is not set: it takes minutes, and downloads Debezium")
-	}
-	rows, err := strconv.Atoi(text)
-	if err != nil {
-		t.Fatal(debeziumVariable, ": ", err)
-	}
-	kafkatest.RequireKafka(t)
+	rows := debeziumRows(t)
 	program, classes := buildCommand(t), buildDebezium(t)
 	t.Run("Postgres", func(t *testing.T) { onPostgres(t).compare(program, classes, rows) })
 	products, err := mysqltest.Installed()
@@ -93,6 +85,19 @@ func TestPerfRelayBesideDebezium(t *testing.T) {
 	for _, product := range slices.DeleteFunc(slices.Clone(products), mysqltest.Installation.IsMariaDB) {
 		t.Run(product.Name, func(t *testing.T) { onMySQL(t, product).compare(program, classes, rows) })
 	}
+}
+
+func debeziumRows(t *testing.T) int {
+	text := os.Getenv(debeziumVariable)
+	if text == "" {
+		t.Skip(debeziumVariable + " is not set: it takes minutes, and downloads Debezium")
+	}
+	rows, err := strconv.Atoi(text)
+	if err != nil {
+		t.Fatal(debeziumVariable, ": ", err)
+	}
+	kafkatest.RequireKafka(t)
+	return rows
 }
 
 func onPostgres(t *testing.T) *compared {
@@ -142,7 +147,8 @@ func (c *compared) exec(statement string) {
 	}
 }
 
-func (c *compared) compare(program, classes string, rows int) {
+// start starts Kafka, and returns the arguments of java that run Debezium.
+func (c *compared) start(program, classes string) (java []string) {
 	c.Cleanup(func() { c.db.Close() })
 	c.kafka = kafkatest.StartKafka(c.T, 1)
 	client, err := kgo.NewClient(kgo.SeedBrokers(c.kafka.Brokers()...))
@@ -151,23 +157,36 @@ func (c *compared) compare(program, classes string, rows int) {
 	}
 	c.Cleanup(client.Close)
 	c.admin = kadm.NewClient(client)
-	initialize := func(flags ...string) {
-		if out, err := exec.Command(program, append([]string{"relay", "init", c.url}, flags...)...).CombinedOutput(); err != nil {
-			c.Fatalf("relay init: %v\n%s", err, out)
-		}
-	}
-	initialize()
-	initialize("--layout", "debezium", "--table", debeziumLayout.name, "--order", "insert") // Debezium needs no numbers
-	brokers := strings.Join(c.kafka.Brokers(), ",")
-	java := []string{"-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", classes, "Outbox", brokers}
+
+	c.initialize(program)
+	c.initialize(program, "--layout", "debezium", "--table", debeziumLayout.name, "--order", "insert") // Debezium needs no numbers
 	c.table = debeziumLayout
-	c.measure("debezium", rows, exec.Command("java", append(java, c.arguments...)...))
+	return append([]string{"-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", classes, "Outbox", c.kafka.Brokers()[0]}, c.arguments...)
+}
+
+func (c *compared) initialize(program string, flags ...string) {
+	if out, err := exec.Command(program, append([]string{"relay", "init", c.url}, flags...)...).CombinedOutput(); err != nil {
+		c.Fatalf("relay init: %v\n%s", err, out)
+	}
+}
+
+// leaveDebezium prepares the database for omnibus.
+func (c *compared) leaveDebezium(program string) {
 	if c.afterDebezium != "" {
 		c.exec(c.afterDebezium)
 	}
-	initialize("--layout", "debezium", "--table", debeziumLayout.name, "--order", c.order)
+	c.initialize(program, "--layout", "debezium", "--table", debeziumLayout.name, "--order", c.order)
+}
+
+func (c *compared) relay(program string, flags ...string) *exec.Cmd {
+	return exec.Command(program, append([]string{"relay", c.url, "--table", c.table.name, "--brokers", c.kafka.Brokers()[0]}, flags...)...)
+}
+
+func (c *compared) compare(program, classes string, rows int) {
+	c.measure("debezium", rows, exec.Command("java", c.start(program, classes)...))
+	c.leaveDebezium(program)
 	for _, c.table = range c.layouts {
-		c.measure("omnibus."+c.table.name, rows, exec.Command(program, "relay", c.url, "--table", c.table.name, "--brokers", brokers))
+		c.measure("omnibus."+c.table.name, rows, c.relay(program))
 	}
 }
 
@@ -192,7 +211,7 @@ func buildDebezium(t *testing.T) string {
 }
 
 // measure runs a relay on rows that are already in the table, and then on rows that arrive at a steady rate.
-func (c *compared) measure(name string, rows int, relay *exec.Cmd) {
+func (c *compared) measure(name string, rows int, relay *exec.Cmd) (cpu, took time.Duration) {
 	c.Helper()
 	topic := "outbox.event." + name
 	c.kafka.CreateTopic(topic, 6, map[string]string{"message.timestamp.type": "LogAppendTime"})
@@ -221,13 +240,16 @@ func (c *compared) measure(name string, rows int, relay *exec.Cmd) {
 	sendSignal(c.T, "CONT", process)
 	began := time.Now()
 	c.await(topic, before+int64(rows))
-	took := time.Since(began)
+	took = time.Since(began)
 	c.awaitDeletes(name)
 	cpu, databaseCPU = cpuOf(c.T, process)-cpu, c.databaseCPU()-databaseCPU
 	c.Logf("%s: %.0f rows/s, %.1f µs of CPU a row (database %.1f), %s at most", name,
 		float64(rows)/took.Seconds(), 1e6*cpu.Seconds()/float64(rows), 1e6*databaseCPU.Seconds()/float64(rows), peakOf(c.T, process))
-	latencies := c.latencies(name, topic)
-	c.Logf("%s: from commit to broker p50 %v, p99 %v", name, latencies[len(latencies)/2], latencies[len(latencies)*99/100])
+	if c.timedEvent != "" {
+		latencies := c.latencies(name, topic)
+		c.Logf("%s: from commit to broker p50 %v, p99 %v", name, latencies[len(latencies)/2], latencies[len(latencies)*99/100])
+	}
+	return cpu, took
 }
 
 // awaitDeletes waits until omnibus has deleted the rows that it sent, which is a part of its cost.

@@ -11,5 +11,6 @@
 //	others_test.go    Confluent's Python client reads the records, with the schema id in front and in a header
 //	java_test.go      Apicurio's Java deserializers read them too
 //	copy_test.go      both read what `omnibus copy` has moved to a registry that numbers differently
+//	services_test.go  the agent and the relay encode JSON through kills, new versions and an outage; Python reads it
 //	values_test.go    the values, drawn from a seed
 package registry

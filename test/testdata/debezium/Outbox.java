@@ -1,21 +1,29 @@
+import io.apicurio.registry.utils.converter.AvroConverter;
 import io.debezium.embedded.Connect;
 import io.debezium.engine.DebeziumEngine;
 import io.debezium.engine.RecordChangeEvent;
 import io.debezium.engine.format.ChangeEventFormat;
 import java.util.List;
+import java.util.Map;
 import java.util.Properties;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.serialization.ByteArraySerializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 import org.apache.kafka.connect.source.SourceRecord;
+import org.apache.kafka.connect.storage.Converter;
+import org.apache.kafka.connect.storage.StringConverter;
 
-/** Sends the table outbox to Kafka with Debezium's engine and its outbox router. Arguments: brokers, port, and for MySQL the database. */
+/**
+ * Sends the table outbox to Kafka with Debezium's engine and its outbox router. Arguments: brokers, port, and for MySQL the database.
+ * With the system property apicurio, the address of that registry, payloads become Avro records.
+ */
 public class Outbox {
     public static void main(String[] args) throws Exception {
         Properties client = new Properties();
         client.put("bootstrap.servers", args[0]);
         client.put("acks", "all");
-        KafkaProducer<String, String> producer = new KafkaProducer<>(client, new StringSerializer(), new StringSerializer());
+        KafkaProducer<String, byte[]> producer = new KafkaProducer<>(client, new StringSerializer(), new ByteArraySerializer());
 
         Properties engine = new Properties();
         engine.put("name", "outbox");
@@ -43,11 +51,21 @@ public class Outbox {
         engine.put("transforms", "outbox");
         engine.put("transforms.outbox.type", "io.debezium.transforms.outbox.EventRouter");
 
+        String apicurio = System.getProperty("apicurio");
+        Converter converter = apicurio == null ? new StringConverter() : new AvroConverter<>();
+        if (apicurio == null) {
+            converter.configure(Map.of(), false);
+        } else {
+            engine.put("transforms.outbox.table.expand.json.payload", "true");
+            converter.configure(Map.of("apicurio.registry.url", apicurio + "/apis/registry/v2", "apicurio.registry.auto-register", "true"), false);
+        }
+
         DebeziumEngine.ChangeConsumer<RecordChangeEvent<SourceRecord>> consumer = (List<RecordChangeEvent<SourceRecord>> batch,
                 DebeziumEngine.RecordCommitter<RecordChangeEvent<SourceRecord>> committer) -> {
             for (RecordChangeEvent<SourceRecord> event : batch) {
                 SourceRecord r = event.record();
-                ProducerRecord<String, String> record = new ProducerRecord<>(r.topic(), (String) r.key(), (String) r.value());
+                byte[] value = converter.fromConnectData(r.topic(), r.valueSchema(), r.value());
+                ProducerRecord<String, byte[]> record = new ProducerRecord<>(r.topic(), (String) r.key(), value);
                 r.headers().forEach(h -> record.headers().add(h.key(), h.value().toString().getBytes()));
                 producer.send(record);
             }
