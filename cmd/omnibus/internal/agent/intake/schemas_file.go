@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/schema"
 	"github.com/omnibus-kafka/omnibus/registry"
@@ -28,42 +29,70 @@ type schemasFile struct {
 // storedSubject is a subjectState.
 type storedSubject struct {
 	Versions []storedSchema `json:"versions"`
-	Since    int            `json:"since"`
-	Texts    map[string]int `json:"texts,omitempty"`
+	// Referenced has the schemas that others refer to, each after those that it needs itself.
+	Referenced []storedSchema `json:"referenced,omitempty"`
+	Since      int            `json:"since"`
+	Texts      map[string]int `json:"texts,omitempty"`
 }
 
-// storedSchema is a version of a subject, or a schema that it refers to by a name.
 type storedSchema struct {
-	Name    string        `json:"name,omitempty"`
 	Subject string        `json:"subject"`
 	Version int           `json:"version"`
 	ID      int           `json:"id"`
 	GUID    string        `json:"guid,omitempty"`
 	Type    registry.Type `json:"type"`
 	// Text is empty if the schema has rules. These are not stored, and nothing may be encoded without them.
-	Text       string         `json:"text"`
-	References []storedSchema `json:"references,omitempty"`
+	Text       string            `json:"text"`
+	References []storedReference `json:"references,omitempty"`
 }
 
-func toStored(name string, s *registry.Schema) storedSchema {
-	stored := storedSchema{Name: name, Subject: s.Subject, Version: s.Version, ID: s.ID, GUID: s.GUID, Type: s.Type}
+type storedReference struct {
+	Name  string `json:"name"`
+	Index int    `json:"index"` // in storedSubject.Referenced
+}
+
+func newStoredSubject(state *subjectState) storedSubject {
+	stored := storedSubject{Since: state.since, Texts: state.texts}
+	indexes := make(map[*registry.Schema]int)
+	for _, version := range state.versions {
+		stored.Versions = append(stored.Versions, stored.convert(version, indexes))
+	}
+	return stored
+}
+
+// convert returns the stored form of a schema, and adds its references to Referenced. indexes has those that are there.
+func (sub *storedSubject) convert(s *registry.Schema, indexes map[*registry.Schema]int) storedSchema {
+	stored := storedSchema{Subject: s.Subject, Version: s.Version, ID: s.ID, GUID: s.GUID, Type: s.Type}
 	if s.HasRules() {
 		return stored
 	}
 
 	stored.Text = s.Text
 	for _, reference := range s.References {
-		stored.References = append(stored.References, toStored(reference.Name, reference.Schema))
+		if _, added := indexes[reference.Schema]; !added {
+			to := sub.convert(reference.Schema, indexes)
+			indexes[reference.Schema] = len(sub.Referenced)
+			sub.Referenced = append(sub.Referenced, to)
+		}
+		stored.References = append(stored.References, storedReference{reference.Name, indexes[reference.Schema]})
 	}
 	return stored
 }
 
-func (stored *storedSchema) toSchema() *registry.Schema {
-	s := &registry.Schema{Subject: stored.Subject, Version: stored.Version, ID: stored.ID, GUID: stored.GUID, Type: stored.Type, Text: stored.Text}
-	for _, to := range stored.References {
-		s.References = append(s.References, registry.Reference{Name: to.Name, Subject: to.Subject, Version: to.Version, Schema: to.toSchema()})
+func (sub *storedSubject) toState() (*subjectState, error) {
+	var schemas []*registry.Schema
+	for _, stored := range slices.Concat(sub.Referenced, sub.Versions) {
+		s := &registry.Schema{Subject: stored.Subject, Version: stored.Version, ID: stored.ID, GUID: stored.GUID, Type: stored.Type, Text: stored.Text}
+		for _, reference := range stored.References {
+			if reference.Index < 0 || reference.Index >= len(schemas) {
+				return nil, fmt.Errorf("the reference %q of %v is missing", reference.Name, s)
+			}
+			to := schemas[reference.Index]
+			s.References = append(s.References, registry.Reference{Name: reference.Name, Subject: to.Subject, Version: to.Version, Schema: to})
+		}
+		schemas = append(schemas, s)
 	}
-	return s
+	return &subjectState{versions: schemas[len(sub.Referenced):], since: sub.Since, texts: sub.Texts}, nil
 }
 
 func (c *SchemaCatalog) load() error {
@@ -88,9 +117,9 @@ func (c *SchemaCatalog) load() error {
 	}
 
 	for name, stored := range file.Subjects {
-		state := &subjectState{since: stored.Since, texts: stored.Texts}
-		for _, version := range stored.Versions {
-			state.versions = append(state.versions, version.toSchema())
+		state, err := stored.toState()
+		if err != nil {
+			return fmt.Errorf("%s: %w", path, err)
 		}
 		c.subject(name).state.Store(state)
 	}
@@ -105,13 +134,8 @@ func (c *SchemaCatalog) saveLocked() error {
 
 	file := schemasFile{Format: schemasFormatVersion, Registry: c.Topics.Registry.Addresses, Subjects: make(map[string]storedSubject)}
 	for name, s := range c.subjects.Range {
-		state := s.(*subject).state.Load()
-		stored := storedSubject{Since: state.since, Texts: state.texts}
-		for _, version := range state.versions {
-			stored.Versions = append(stored.Versions, toStored("", version))
-		}
-		if len(stored.Versions) > 0 {
-			file.Subjects[name.(string)] = stored
+		if state := s.(*subject).state.Load(); len(state.versions) > 0 {
+			file.Subjects[name.(string)] = newStoredSubject(state)
 		}
 	}
 
