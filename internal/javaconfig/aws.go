@@ -9,12 +9,33 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/aws"
 )
 
 // awsSDKAdvice describes the alternative for credentials that only Amazon's SDK can provide.
 const awsSDKAdvice = "instance roles, container roles and single sign-on require Amazon's SDK, which only the command has: " +
 	"set Config.SASL to aws.ManagedStreamingIAM of franz-go's sasl/aws with its credentials"
+
+// awsMechanism is AWS_MSK_IAM with the access keys that it returns.
+type awsMechanism func(context.Context) (aws.Auth, error)
+
+// Name implements sasl.Mechanism.
+func (awsMechanism) Name() string { return "AWS_MSK_IAM" }
+
+// Authenticate implements sasl.Mechanism.
+func (m awsMechanism) Authenticate(ctx context.Context, address string) (sasl.Session, []byte, error) {
+	key, err := m(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+
+	session, message, err := key.AsManagedStreamingIAMMechanism().Authenticate(ctx, address)
+	if err != nil && key.SecretKey != "" { // with a key, only the region can be missing
+		err = fmt.Errorf("%w: set the variable AWS_REGION", err)
+	}
+	return session, message, err
+}
 
 // awsCredentials returns a function that gets the access key for each authentication: from the environment, or else from the
 // file of Amazon's tools. It returns an error only if the login has options that are not supported here.

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/sasl"
-	"github.com/twmb/franz-go/pkg/sasl/aws"
 )
 
 // resolveSASL sets the connection's mechanism.
@@ -205,7 +204,7 @@ func (s *Settings) newMechanism(name string, decode Decoder) (sasl.Mechanism, er
 	if err != nil {
 		return nil, err
 	}
-	return aws.ManagedStreamingIAM(credentials), nil
+	return awsMechanism(credentials), nil
 }
 
 // userMechanism returns the mechanism for the user in the login.

@@ -244,3 +244,11 @@ func (e *keyError) Error() string { return e.err.Error() }
 
 // Permanent reports whether the next attempt would fail too: see broker.IsPermanent.
 func (e *keyError) Permanent() bool { return e.permanent }
+
+// Unwrap returns the failure of a credential_process, if that is the cause. Other causes would be taken for those of the broker's connection.
+func (e *keyError) Unwrap() error {
+	if failure, ok := errors.AsType[*secretcmd.Error](e.err); ok {
+		return failure
+	}
+	return nil
+}

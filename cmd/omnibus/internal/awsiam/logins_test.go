@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net/url"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -101,5 +102,37 @@ func TestADatabaseTokenNeedsARegion(t *testing.T) {
 		if !strings.Contains(got, want) {
 			t.Errorf("%s: got %s, want %s", host, got, want)
 		}
+	}
+}
+
+func TestABrokerWithANameOfItsOwnIsInTheProfilesRegion(t *testing.T) {
+	mock := awsmock.Start(t, time.Hour)
+	profiles := filepath.Join(t.TempDir(), "config")
+	if err := os.WriteFile(profiles, []byte("[default]\nregion = eu-north-1\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+
+	logIn := func(variable string) (fields map[string]string, err error) {
+		mock.Setenv("AWS_ACCESS_KEY_ID=AKIDEXAMPLE", "AWS_SECRET_ACCESS_KEY=secret", "AWS_SESSION_TOKEN=a+b/c =", "AWS_REGION=", variable)
+		synctest.Test(t, func(t *testing.T) { // for the same time in each signature
+			var message []byte
+			if _, message, err = Default().Mechanism().Authenticate(t.Context(), "kafka.example.com:9098"); err == nil {
+				err = json.Unmarshal(message, &fields)
+			}
+		})
+		delete(fields, "user-agent")
+		return fields, err
+	}
+
+	if _, err := logIn("AWS_DEFAULT_REGION="); err == nil || !strings.Contains(err.Error(), "AWS_REGION") {
+		t.Errorf("without a region: %v", err)
+	}
+
+	want, err := logIn("AWS_REGION=eu-north-1")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, err := logIn("AWS_CONFIG_FILE=" + profiles); err != nil || !maps.Equal(got, want) {
+		t.Errorf("got %v and\n%v\nwant, as with the variable,\n%v", err, got, want)
 	}
 }

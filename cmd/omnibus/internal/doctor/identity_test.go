@@ -1,11 +1,14 @@
 package doctor_test
 
 import (
+	"os"
+	"path/filepath"
 	"runtime"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/clitest"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/doctor"
 	"github.com/omnibus-kafka/omnibus/internal/sim/awsmock"
 	"github.com/omnibus-kafka/omnibus/internal/sim/front"
@@ -51,5 +54,33 @@ func TestASlowProgramIsNamed(t *testing.T) {
 		"--sasl-mechanism", "OAUTHBEARER", "--sasl-password-command", "sleep 60")
 	if !strings.Contains(result.Out, "the secret is from a program") || !strings.Contains(result.Out, "raise --timeout") {
 		t.Errorf("got %s%s", result.Out, result.Err)
+	}
+}
+
+func TestOnlyDoctorShowsWhatAFailedProgramPrints(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("the program needs sh")
+	}
+	const program = "echo vault is $((6*7)) days sealed >&2; exit 7"
+	mock := awsmock.Start(t, time.Hour)
+	profiles := filepath.Join(t.TempDir(), "config")
+	if err := os.WriteFile(profiles, []byte("[profile p]\ncredential_process = sh -c 'echo vault is $((6*7)) days sealed >&2 && exit 7'\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	mock.Setenv("AWS_CONFIG_FILE="+profiles, "AWS_PROFILE=p")
+	cluster := kafkatest.Start(t, kafkatest.Nodes(1))
+
+	for _, login := range [][]string{{"--sasl-mechanism", "OAUTHBEARER", "--sasl-password-command", program}, {"--sasl-mechanism", "AWS_MSK_IAM"}} {
+		login = append(login, "-b", cluster.Brokers()[0], "-X", "security.protocol=SASL_PLAINTEXT")
+
+		_, result := examine(t, login...)
+		if !strings.Contains(result.Out, "vault is 42 days sealed") {
+			t.Errorf("doctor %q: got %s%s", login, result.Out, result.Err)
+		}
+
+		result = clitest.Command{}.Run(t.Context(), t, append([]string{"perf", "t", "--records=1"}, login...)...)
+		if said := result.Out + result.Err; strings.Contains(said, "42 days") || !strings.Contains(said, "exit status 7") {
+			t.Errorf("perf %q: got %s", login, said)
+		}
 	}
 }

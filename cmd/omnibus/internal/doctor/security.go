@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/secretcmd"
 	"github.com/omnibus-kafka/omnibus/internal/broker"
 )
 
@@ -159,7 +160,24 @@ func (e *checker) diagnoseLogin(ctx context.Context, failure *broker.ConnectErro
 	case refused.Code == 0:
 		what.fix = "correct the source of the credentials: the broker has not seen them"
 	}
+	what.text += programMessagesText(failure)
 	return what
+}
+
+// programLinesMax limits the lines of a program's standard error in a finding.
+const programLinesMax = 10
+
+// programMessagesText returns the end of a finding with the last messages of a secret's program that has failed, or "". No other
+// command shows them, because they may have secrets.
+func programMessagesText(err error) string {
+	failure, ok := errors.AsType[*secretcmd.Error](err)
+	if !ok || failure.Messages() == "" {
+		return ""
+	}
+
+	lines := strings.Split(failure.Messages(), "\n")
+	last := lines[max(len(lines)-programLinesMax, 0):]
+	return fmt.Sprintf("; its standard error ends with %q", strings.Join(last, "\n"))
 }
 
 // loginOriginText returns the end of a finding that says where the credentials are from, or "" if they are in the settings.

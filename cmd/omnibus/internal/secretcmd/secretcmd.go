@@ -4,7 +4,7 @@
 //
 //  1. The program gets nothing from omnibus but its environment: no argument, and no standard input, which may have the records.
 //  2. That environment lacks the variables from which omnibus takes secrets.
-//  3. Errors contain neither the program's output nor its command line, which may have secrets of its own.
+//  3. The text of an error has neither the program's output nor its command line, which may have secrets of their own.
 package secretcmd
 
 import (
@@ -30,7 +30,7 @@ const (
 )
 
 // runByHand takes the place of the program's standard error, to which a script with set -x prints its secret.
-const runByHand = "run it by hand to see its messages, which are not shown here because they may have secrets"
+const runByHand = "run it by hand to see its messages, which may have secrets; for a login to Kafka, omnibus doctor shows them"
 
 // ErrStopped means that a program did not end in time. The next run may.
 var ErrStopped = errors.New("the program was stopped")
@@ -50,7 +50,7 @@ func New(flag, command string) *credential.Cache[javaconfig.Secret] {
 func run(ctx context.Context, command string) (string, error) {
 	secret, err := Output(ctx, command)
 	if strings.ContainsAny(secret, "\r\n\x00") {
-		return "", programError{errors.New("the program printed several lines: want only the secret")}
+		return "", &Error{err: errors.New("the program printed several lines: want only the secret")}
 	}
 	return secret, err
 }
@@ -59,10 +59,11 @@ func run(ctx context.Context, command string) (string, error) {
 func Output(ctx context.Context, command string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, runTimeout)
 	defer cancel()
-	var stdout boundedText
+	var stdout, stderr boundedText
 	cmd := shellCommand(ctx, command)
 	cmd.Env = slices.DeleteFunc(os.Environ(), isOwnSecret)
 	cmd.Stdout = &stdout
+	cmd.Stderr = &stderr
 	cmd.WaitDelay = pipeWait
 
 	began := time.Now()
@@ -72,22 +73,36 @@ func Output(ctx context.Context, command string) (string, error) {
 
 	switch {
 	case !succeeded && ctx.Err() != nil:
-		return "", fmt.Errorf("%w after %v: it must end sooner, and cannot ask for input", ErrStopped, time.Since(began).Round(time.Second))
+		err = fmt.Errorf("%w after %v: it must end sooner, and cannot ask for input", ErrStopped, time.Since(began).Round(time.Second))
 	case !succeeded:
-		return "", programError{fmt.Errorf("the program failed (%w): %s", err, runByHand)}
+		err = fmt.Errorf("the program failed (%w): %s", err, runByHand)
 	case stdout.overflowed:
-		return "", programError{fmt.Errorf("the program printed more than %d bytes: want only the secret", outputBytesMax)}
+		err = fmt.Errorf("the program printed more than %d bytes: want only the secret", outputBytesMax)
 	case secret == "":
-		return "", programError{errors.New("the program printed no secret: " + runByHand)}
+		err = errors.New("the program printed no secret: " + runByHand)
+	default:
+		return secret, nil
 	}
-	return secret, nil
+	return "", &Error{err: err, stderr: javaconfig.NewSecret(stderr.text.String())}
 }
 
-// programError is a failure that the next run would have too.
-type programError struct{ error }
+// Error is why a program has given no secret.
+type Error struct {
+	err    error
+	stderr javaconfig.Secret
+}
 
-// Permanent returns true: see broker.IsPermanent.
-func (programError) Permanent() bool { return true }
+// Error implements error.
+func (e *Error) Error() string { return e.err.Error() }
+
+// Unwrap returns the cause.
+func (e *Error) Unwrap() error { return e.err }
+
+// Permanent reports whether the next run would fail too: see broker.IsPermanent.
+func (e *Error) Permanent() bool { return !errors.Is(e.err, ErrStopped) }
+
+// Messages returns the program's standard error. It may have secrets, so it is only for a person who has asked for a diagnosis.
+func (e *Error) Messages() string { return strings.TrimSpace(e.stderr.Reveal()) }
 
 // boundedText keeps the first outputBytesMax bytes that are written to it.
 type boundedText struct {
