@@ -14,6 +14,7 @@ import (
 	"unicode"
 
 	"github.com/omnibus-kafka/omnibus/internal/broker"
+	"github.com/omnibus-kafka/omnibus/internal/glossary"
 )
 
 // ConfigError is an error in a Config or in a single setting. Validate, Open, Set and ParseProperties return it.
@@ -330,7 +331,7 @@ func (k *configChecker) checkJournal() {
 	}
 	if _, ok := s.Partitioner.(hashPartitioner); !ok && s.Partitioner != nil {
 		k.addError("Partitioner", "partitioner.class", fmt.Sprintf("%T", s.Partitioner),
-			"a partitioner that hashes the key, because with a Journal a record must go to the same partition after a restart; or set Record.Partition")
+			"a partitioner that hashes the key, because with a Journal a record must go to the same partition after a restart"+glossary.OrChoosePartition)
 	}
 }
 

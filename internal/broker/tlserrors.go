@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/glossary"
 )
 
 // expiryWarning is how long before a certificate's expiry there is a warning.
@@ -72,7 +74,7 @@ func unknownAuthorityAdvice(err error) string {
 		signer = fmt.Sprintf("%.200q", chain[len(chain)-1].Issuer.String())
 	}
 	return "the broker's certificate is signed by " + signer + ", which is not trusted here: provide its CA certificate " +
-		"(ssl.truststore.location, or RootCAs in Config.TLS)"
+		"(" + glossary.TrustStore + ")"
 }
 
 func hostnameAdvice(e x509.HostnameError) string {
@@ -119,7 +121,7 @@ var alerts = []tlsAlert{
 }
 
 const adviceClientCertificate = "the broker requires a client certificate (ssl.client.auth=required), but none is configured: " +
-	"set ssl.keystore.location, or Certificates in Config.TLS"
+	"set " + glossary.KeyStore
 
 // explainAlert explains an alert from the broker. It returns nil if err is not an alert.
 func explainAlert(err error, ownCertificate bool) *TLSError {

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/omnibus-kafka/omnibus/internal/broker"
+	"github.com/omnibus-kafka/omnibus/internal/glossary"
 )
 
 // ErrClosed is returned by waits on a Manager whose Run has returned.
@@ -73,7 +74,7 @@ func (e *TopicError) missingPartitionText() string {
 	if e.Cause != nil {
 		return fmt.Sprintf("%s, and metadata could not be fetched: %v", text, e.Cause)
 	}
-	return text + "; use one of these, or add partitions, for example with kafka-topics.sh --alter --partitions"
+	return text + "; use one of these, or add partitions, for example with " + glossary.AddPartitions
 }
 
 // roundedWait returns Waited, rounded for the text.
@@ -88,7 +89,7 @@ func (e *TopicError) roundedWait() time.Duration {
 func (e *TopicError) advice() string {
 	switch e.Code {
 	case kerr.UnknownTopicOrPartition.Code:
-		return "; unless it was just created, it does not exist, and " + e.missingTopicText() + ": create it, for example with kafka-topics.sh --create --topic " + e.Topic
+		return "; unless it was just created, it does not exist, and " + e.missingTopicText() + ": create it, for example with " + glossary.CreateTopic + e.Topic
 	case kerr.LeaderNotAvailable.Code:
 		return "; it was just created or has lost its leaders: check the brokers that host it"
 	case kerr.InvalidTopicException.Code:

@@ -110,7 +110,9 @@ func (m *Manager) DelayReason(topic string) error {
 	if reason == WaitResponse && e.Cause == nil {
 		e.Cause = unheard
 	}
-	e.Waited = time.Since(in.awaitedSince)
+	if !in.awaitedSince.IsZero() {
+		e.Waited = time.Since(in.awaitedSince)
+	}
 	return e
 }
 

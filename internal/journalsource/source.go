@@ -13,6 +13,7 @@ import (
 
 	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/forwarder"
+	"github.com/omnibus-kafka/omnibus/internal/glossary"
 	"github.com/omnibus-kafka/omnibus/internal/journal"
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
@@ -134,7 +135,7 @@ func (s *Source) Start(f *forwarder.Forwarder, timeout error) {
 // Traits implements forwarder.Source, like the following methods.
 func (s *Source) Traits() forwarder.Traits {
 	return forwarder.Traits{
-		Resend: s.log.ResendsInDoubt(), ResendOption: "journal.Journal.Again (--on-doubt again)",
+		Resend: s.log.ResendsInDoubt(), ResendOption: glossary.JournalAgain,
 		Volatile: s.Spills(), Crashed: s.log.Verdict().Crashed, KeepsFinished: true,
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/omnibus-kafka/omnibus/internal/accumulator"
 	"github.com/omnibus-kafka/omnibus/internal/bufferpool"
+	"github.com/omnibus-kafka/omnibus/internal/glossary"
 	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
 	"github.com/omnibus-kafka/omnibus/internal/timestamp"
 )
@@ -97,5 +98,5 @@ func Millis(t time.Time) int64 {
 
 // InvalidTimestampError returns the error for a timestamp that Kafka cannot store.
 func InvalidTimestampError(t time.Time) error {
-	return fmt.Errorf("%w: timestamp %v is before 1970 or too large for Kafka; leave Record.Timestamp zero to use the current time", ErrInvalidRecord, t)
+	return fmt.Errorf("%w: timestamp %v is before 1970 or too large for Kafka"+glossary.OrZeroTimestamp, ErrInvalidRecord, t)
 }

@@ -7,7 +7,7 @@ var (
 	// ErrDeliveryTimeout means that delivery.timeout.ms has passed.
 	ErrDeliveryTimeout = errors.New("delivery.timeout.ms expired before the broker responded: check the accompanying cause, or raise Config.DeliveryTimeout")
 	// ErrTooLarge means that the topic rejects the record even in a batch of its own.
-	ErrTooLarge = errors.New("record is too large: make it smaller, or raise Config.MaxRequestBytes and the topic's max.message.bytes together")
+	ErrTooLarge = errors.New("record is too large: make it smaller, or raise the topic's max.message.bytes")
 	// ErrInDoubt means that neither the leader nor its log shows whether the batch was written.
 	ErrInDoubt = errors.New("the broker no longer has the producer's sequence state for this partition, " +
 		"so it is unknown whether the record is in the log; read the partition to find out")

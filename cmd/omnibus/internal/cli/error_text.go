@@ -9,14 +9,14 @@ import (
 	"unicode"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/glossary"
 )
 
-// fieldName and inBrackets match the names of settings in the library's errors. goOnlyHint matches advice that applies only to
-// Go programs. They run for each dead letter, and an expression without a literal prefix is too slow for that.
+// fieldName and inBrackets match the names of settings in the library's errors.
+// They run for each dead letter, and an expression without a literal prefix is too slow for that.
 var (
 	fieldName  = regexp.MustCompile(`Config\.[A-Z]\w*"?`) // with a quote it is the user's text, and has no setting
 	inBrackets = regexp.MustCompile(` \([a-z0-9.]+\)`)
-	goOnlyHint = regexp.MustCompile(`,? or \w+ in Config\.TLS`)
 )
 
 // ErrorRewriter converts error texts of the library for users of the command. The zero value is ready, and safe for concurrent use.
@@ -39,34 +39,19 @@ func (w *ErrorRewriter) settingForField(name string) string {
 // IsSetting reports whether name is a setting that -X accepts.
 func IsSetting(name string) bool { return new(ErrorRewriter).settingForField(name) == name }
 
-// Rewrite replaces Go fields in text by the setting names of -X and --config, and Kafka's scripts by omnibus.
+// Rewrite replaces the library's names in text by the command's: the phrases of package glossary, and Go fields by the settings of -X and
+// --config. It does not look at what the text says.
 func (w *ErrorRewriter) Rewrite(text string) string {
-	if strings.Contains(text, "Config.TLS") {
-		text = goOnlyHint.ReplaceAllString(text, "")
-		text = strings.Replace(text, "(ssl.truststore.location)", "(--tls-ca, or ssl.truststore.location)", 1)
-	}
-	if strings.Contains(text, "Journal") || strings.Contains(text, "Record.") {
-		text = goNameReplacer.Replace(text)
-	}
-	if strings.Contains(text, "Config.") {
-		text = fieldName.ReplaceAllStringFunc(text, func(field string) string {
-			return cmp.Or(w.settingForField(strings.TrimPrefix(field, "Config.")), field)
-		})
-	}
-	if strings.Contains(text, "MESSAGE_TOO_LARGE") { // the producer had accepted the record
-		text = strings.ReplaceAll(text, "max.request.size and the topic's max.message.bytes together", "the topic's max.message.bytes")
-	}
-	return scriptReplacer.Replace(w.stripGoFieldNames(text))
+	text = glossary.ForCommand(text)
+	text = journalField.Replace(text)
+	text = fieldName.ReplaceAllStringFunc(text, func(field string) string {
+		return cmp.Or(w.settingForField(strings.TrimPrefix(field, "Config.")), field)
+	})
+	return w.stripGoFieldNames(text)
 }
 
-// goNameReplacer removes the Go names that have no setting.
-var goNameReplacer = strings.NewReplacer("Config.Journal: journal: ", "journal: ", "Config.Journal: ", "journal: ",
-	"journal.Journal.Again (--on-doubt again)", "--on-doubt again", "; leave Record.Timestamp zero to use the current time", "",
-	"; or set Record.Partition", "")
-
-// scriptReplacer replaces Kafka's scripts by omnibus.
-var scriptReplacer = strings.NewReplacer("kafka-topics.sh --create --topic ", "omnibus topic create ",
-	"kafka-topics.sh --alter --partitions", "omnibus topic alter TOPIC --partitions N")
+// journalField replaces the one field without a setting that errors begin with. Package journal may have named itself too.
+var journalField = strings.NewReplacer("Config.Journal: journal: ", "journal: ", "Config.Journal: ", "journal: ")
 
 // stripGoFieldNames shortens a field that is followed by its setting, as in "MaxBlock (max.block.ms)", to the setting.
 func (w *ErrorRewriter) stripGoFieldNames(text string) string {
