@@ -84,8 +84,8 @@ func (p *Pool) accountLocked(id int32) *Account {
 	return a
 }
 
-// spareDivisor is the part of the pool that Spare has.
-const spareDivisor = 16
+// spare32nds is the part of the pool that Spare has.
+const spare32nds = 3
 
 // SetAccounts sets the accounts that have a share. It must be called whenever the brokers that are written to change. NoLeader
 // always has a share. Half of the pool, less the share of Spare, is divided into equal shares for the brokers, in whole KiB. If there are
@@ -99,7 +99,7 @@ func (p *Pool) SetAccounts(ids []int32) {
 	var spare int64
 	if slices.Contains(named, Spare) {
 		named = without(named, Spare)
-		spare = p.total / spareDivisor &^ 1023
+		spare = p.total / 32 * spare32nds &^ 1023
 	}
 
 	guaranteed := p.total/2 - spare

@@ -19,12 +19,15 @@ func TestTopicsThatFillAnAccountLeaveRoomForTheNext(t *testing.T) {
 	p.SetAccounts([]int32{1, Callbacks, Spare})
 	broker := p.Account(1)
 
-	if got := takeAll(p, broker, new(Topic)); got < 28<<20 {
-		t.Errorf("one topic got %d bytes, want seven eighths of the pool", got)
+	if got := takeAll(p, broker, new(Topic)); got < 27<<20 {
+		t.Errorf("one topic got %d bytes, want 27 of the 32 MiB", got)
 	}
-	for _, least := range []int{1800 << 10, 180 << 10, 18 << 10} {
-		if got := takeAll(p, broker, new(Topic)); got < least {
-			t.Errorf("the next topic got %d bytes, want nine tenths of the rest: %d", got, least)
+
+	leastUpTo := map[int]int{1: 1800 << 10, 2: 180 << 10, 50: 5 << 10, 200: 2 << 10}
+	for n := 1; n <= 200; n++ {
+		got := takeAll(p, broker, new(Topic))
+		if got < leastUpTo[n] {
+			t.Errorf("after %d topics the next got %d bytes, want %d", n, got, leastUpTo[n])
 		}
 	}
 }

@@ -281,9 +281,16 @@ func (l *Log) replaceSegments(r *Reader, parts []survivingRecords) error {
 	s := newSegment(l.folder.dir, parts[0].source.first)
 	l.mu.Lock()
 	s.compacted, s.serial = true, l.mu.serial
+	counter := l.newCounterLocked(topicCounts{}) // an uncounted segment would count against every topic
 	l.mu.Unlock()
-	err := l.folder.withFile(compactedName, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, func(f File, _ int64) error { return writeCompacted(f, s, r, parts) })
+
+	err := l.folder.withFile(compactedName, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, func(f File, _ int64) error {
+		return writeCompacted(f, s, counter, r, parts)
+	})
 	if err == nil {
+		s.topics = counter.topicCounts
+		s.topics.last = s.last
+		s.topics.bytes = s.bytes
 		err = l.installSegment(s, parts)
 	}
 	if err != nil {
@@ -293,8 +300,8 @@ func (l *Log) replaceSegments(r *Reader, parts []survivingRecords) error {
 }
 
 // writeCompacted writes the file of a compacted segment.
-func writeCompacted(f File, s *segment, r *Reader, parts []survivingRecords) error {
-	w := compactedWriter{file: f, segment: s, buffer: segmentHeaderFor(s.first, compactedVersion)}
+func writeCompacted(f File, s *segment, counter *topicCounter, r *Reader, parts []survivingRecords) error {
+	w := compactedWriter{file: f, segment: s, counter: counter, buffer: segmentHeaderFor(s.first, compactedVersion)}
 	w.beginFrame(compactedFrame, s.first)
 	w.buffer = binary.LittleEndian.AppendUint64(w.buffer, s.serial)
 	for _, part := range parts {
@@ -312,6 +319,7 @@ func writeCompacted(f File, s *segment, r *Reader, parts []survivingRecords) err
 type compactedWriter struct {
 	file    File
 	segment *segment
+	counter *topicCounter
 	buffer  []byte
 	written int64
 	frame   frameHeader // of the open frame, which begins at start
@@ -330,6 +338,7 @@ func (w *compactedWriter) add(position uint64, r *Record) error {
 	}
 	w.buffer = appendRecord(w.buffer, r)
 	w.frame.count++
+	w.counter.add(position, r)
 	return nil
 }
 

@@ -2,26 +2,49 @@ package journal
 
 import (
 	"maps"
+	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/fairshare"
 )
 
 // With Options.SharedByTopics, no topic may fill the log: see package fairshare. The rule matters only in a log that is nearly full, so
 // appends count nothing. Instead CountTopics reads the segments of a log that is more than half full. Bytes that it has not counted
-// yet may be any topic's, and count against each.
+// yet may be any topic's, and count against each. A record that gets its outcome soon counts against none from then on: until its
+// space is freed, seconds pass, in which a healthy topic writes more than it may hold.
+
+const (
+	// These define the fairshare.Rule. Together they leave nine tenths of the log to a topic that is alone.
+	shareFactor    = 18
+	reserveDivisor = 20
+	// The outcomes of the log's last recentMax records are awaited for recentTime. Others count until they are dropped.
+	recentMax  = 1 << 14
+	recentTime = 5 * time.Second
+	// A topic has used up its room if it cannot grow by a part of what it holds, within these limits. Its last record may have been large.
+	growthDivisor  = 16
+	growthBytesMin = 4 << 10
+	growthBytesMax = 1 << 20
+)
 
 // topicCounts says whose records a segment has. It is replaced, never changed.
 type topicCounts struct {
 	last    uint64           // the last position that is counted
 	bytes   int64            // the segment's size at that position
-	weights map[string]int64 // the sizes of each topic's records; frames and notes are shared out in proportion
-	total   int64            // the sum of weights
+	weights map[string]int64 // the sizes of each topic's unfinished records; frames and notes are shared out in proportion
+	total   int64            // the sizes of all records
+	recent  []recentRecord   // those in weights whose outcomes are awaited, the oldest first
+}
+
+type recentRecord struct {
+	position  uint64
+	topic     string
+	size      int64
+	countedAt time.Time
 }
 
 // bytesOfOthers returns the counted bytes that are not a topic's.
 func (c *topicCounts) bytesOfOthers(topic string) int64 {
 	if c.total == 0 {
-		return 0
+		return c.bytes
 	}
 	share := float64(c.total-c.weights[topic]) / float64(c.total)
 	return int64(share * float64(c.bytes))
@@ -29,8 +52,23 @@ func (c *topicCounts) bytesOfOthers(topic string) int64 {
 
 // isCrowdedLocked reports whether the log is so full that some topic might have no room for size bytes.
 func (l *Log) isCrowdedLocked(size int64) bool {
+	return l.options.SharedByTopics && l.options.BytesMax > 0 && !l.allowsLocked(l.mu.bytes, size)
+}
+
+// allowsLocked reports whether a topic that holds some bytes may add size bytes.
+func (l *Log) allowsLocked(held, size int64) bool {
 	limit := l.options.BytesMax
-	return l.options.SharedByTopics && limit > 0 && !fairshare.Allows(l.mu.bytes, size, limit-l.mu.bytes)
+	rule := fairshare.Rule{Factor: shareFactor, ReserveBytes: limit / reserveDivisor}
+	return rule.Allows(held, size, limit-l.mu.bytes)
+}
+
+// heldLocked returns the bytes that count against a topic.
+func (l *Log) heldLocked(topic string) int64 {
+	held := l.mu.bytes
+	for _, s := range l.mu.segments {
+		held -= s.topics.bytesOfOthers(topic)
+	}
+	return held
 }
 
 // isNearlyFullLocked reports whether the log is as full as a stuck topic leaves it.
@@ -46,16 +84,40 @@ func (l *Log) checkSharesLocked(g RecordGroup, size int64) *FullError {
 			continue
 		}
 
-		held := l.mu.bytes
-		for _, s := range l.mu.segments {
-			held -= s.topics.bytesOfOthers(topic)
-		}
-		if !fairshare.Allows(held, size, l.options.BytesMax-l.mu.bytes) {
+		if !l.allowsLocked(l.heldLocked(topic), size) {
+			wake(l.countsWanted) // some of its records may have got their outcomes
 			return &FullError{Bytes: l.mu.bytes, BytesMax: l.options.BytesMax, Needed: size, Topic: topic}
 		}
 	}
 	return nil
 }
+
+// FullTopics returns an error for each topic that has records in the log, and has used up its room.
+func (l *Log) FullTopics() (full []*FullError) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !l.isCrowdedLocked(min(l.mu.bytes/growthDivisor, growthBytesMax) + growthBytesMin) {
+		return nil
+	}
+
+	holdings := make(map[string]int64)
+	for _, s := range l.mu.segments {
+		for topic := range s.topics.weights {
+			holdings[topic] += s.topics.bytes - s.topics.bytesOfOthers(topic)
+		}
+	}
+
+	for topic, held := range holdings {
+		growth := min(max(held/growthDivisor, growthBytesMin), growthBytesMax)
+		if held > 0 && !l.allowsLocked(held, growth) {
+			full = append(full, &FullError{Bytes: l.mu.bytes, BytesMax: l.options.BytesMax, Needed: growth, Topic: topic})
+		}
+	}
+	return full
+}
+
+// BytesMax returns Options.BytesMax.
+func (l *Log) BytesMax() int64 { return l.options.BytesMax }
 
 // needsCountsLocked reports whether the log is full enough for CountTopics.
 func (l *Log) needsCountsLocked() bool {
@@ -65,7 +127,7 @@ func (l *Log) needsCountsLocked() bool {
 // CountsWanted returns a channel that receives a value when CountTopics may have work.
 func (l *Log) CountsWanted() <-chan struct{} { return l.countsWanted }
 
-// CountTopics reads the records that are not counted yet, and reports whether there were any. Only one goroutine at a time may call it.
+// CountTopics counts new records and outcomes, and reports whether there could be any. Only one goroutine at a time may call it.
 func (l *Log) CountTopics() (counted bool, err error) {
 	for _, part := range l.uncountedParts() {
 		if err := l.countPart(&part); err != nil {
@@ -73,18 +135,18 @@ func (l *Log) CountTopics() (counted bool, err error) {
 		}
 
 		l.mu.Lock()
-		part.segment.topics = part.counts
+		part.segment.topics = part.topicCounts
 		l.mu.Unlock()
 		counted = true
 	}
 	return counted, nil
 }
 
-// uncountedPart is a segment's records from a position up to counts.last.
+// uncountedPart is a segment's records from a position up to the counter's last.
 type uncountedPart struct {
 	segment *segment
 	from    uint64
-	counts  topicCounts // still with the weights of the records before from
+	*topicCounter
 }
 
 func (l *Log) uncountedParts() (parts []uncountedPart) {
@@ -96,30 +158,79 @@ func (l *Log) uncountedParts() (parts []uncountedPart) {
 
 	for _, s := range l.mu.segments {
 		from := max(s.first, s.topics.last+1)
-		if from <= s.last {
-			counts := topicCounts{last: s.last, bytes: s.bytes, weights: s.topics.weights, total: s.topics.total}
-			parts = append(parts, uncountedPart{s, from, counts})
+		if from > s.last && s.bytes == s.topics.bytes && len(s.topics.recent) == 0 {
+			continue
 		}
+
+		counter := l.newCounterLocked(s.topics)
+		counter.last = s.last
+		counter.bytes = s.bytes
+		parts = append(parts, uncountedPart{s, from, counter})
 	}
 	return parts
 }
 
-// countPart adds the records of a part to its counts.
+// countPart brings the counts of a part up to date.
 func (l *Log) countPart(part *uncountedPart) error {
-	weights := make(map[string]int64)
-	maps.Copy(weights, part.counts.weights)
-	part.counts.weights = weights
+	part.subtractFinished()
 
 	reader := l.Reader(part.from)
 	defer reader.Seek(0) // releases its block
-	for {
+	for next := part.from; next <= part.last; {
 		r, position, ok, err := reader.TryNext()
-		if !ok || position > part.counts.last {
+		if !ok || position > part.last {
 			return err
 		}
+		part.add(position, r)
+		next = position + 1
+	}
+	return nil
+}
 
-		size, _ := maxEncodedSize(r) // the record was accepted
-		weights[r.Topic] += int64(size)
-		part.counts.total += int64(size)
+// topicCounter makes new topicCounts.
+type topicCounter struct {
+	topicCounts
+	completed    *CompletedSet
+	proven, next uint64 // as in the log when the count began
+	began        time.Time
+}
+
+// newCounterLocked returns a counter that continues earlier counts.
+func (l *Log) newCounterLocked(earlier topicCounts) *topicCounter {
+	c := &topicCounter{topicCounts: earlier, completed: &l.completed, proven: l.mu.proven, next: l.mu.next, began: time.Now()}
+	c.weights = make(map[string]int64)
+	maps.Copy(c.weights, earlier.weights)
+	return c
+}
+
+func (c *topicCounter) isFinished(position uint64) bool {
+	return position < c.proven || c.completed.Has(position)
+}
+
+func (c *topicCounter) isRecent(position uint64) bool { return c.next-position <= recentMax }
+
+// subtractFinished takes the recent records that have got their outcomes from their topics.
+func (c *topicCounter) subtractFinished() {
+	var awaited []recentRecord
+	for _, r := range c.recent {
+		if c.isFinished(r.position) {
+			c.weights[r.topic] -= r.size
+		} else if c.isRecent(r.position) && c.began.Sub(r.countedAt) < recentTime {
+			awaited = append(awaited, r)
+		}
+	}
+	c.recent = awaited
+}
+
+func (c *topicCounter) add(position uint64, r *Record) {
+	size, _ := maxEncodedSize(r) // the record was accepted
+	c.total += int64(size)
+	if c.isFinished(position) {
+		return
+	}
+
+	c.weights[r.Topic] += int64(size)
+	if c.isRecent(position) {
+		c.recent = append(c.recent, recentRecord{position, r.Topic, int64(size), c.began})
 	}
 }

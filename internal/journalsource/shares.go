@@ -10,7 +10,6 @@ func (s *Source) countLoop() {
 	for {
 		select {
 		case <-s.log.CountsWanted():
-		case <-s.spaceFreed.next(): // a compacted segment is a new one
 		case <-s.forwarder.Done():
 			return
 		}
@@ -32,3 +31,15 @@ func (s *Source) countLoop() {
 // RejectStuckTopicsAtOnce makes Append fail without a wait if the journal has no room for a topic whose records cannot leave. It must
 // be called before Start. It is for callers that would keep others from appending while they wait.
 func (s *Source) RejectStuckTopicsAtOnce() { s.rejectsStuck = true }
+
+// FullTopics returns the topics whose records cannot leave and have used up their room, each with the error that an Append would get.
+// A topic whose records leave only has to wait for room. It may be called after Start.
+func (s *Source) FullTopics() map[string]error {
+	topics := make(map[string]error)
+	for _, full := range s.log.FullTopics() {
+		if s.forwarder.WaitReason(full.Topic) != nil {
+			topics[full.Topic] = s.fullError(s.timeout, full)
+		}
+	}
+	return topics
+}

@@ -138,9 +138,53 @@ func TestSentRecordsBetweenStuckOnesDoNotCountAgainstTheirTopic(t *testing.T) {
 	})
 }
 
+// Each stuck topic takes its part before the next one begins, which leaves the least.
+func TestFiftyStuckTopicsLeaveRoomForAThousandRecordsASecond(t *testing.T) {
+	for name, store := range map[string]omnibus.Journal{"memory": nil, "journal": &journal.Journal{Dir: t.TempDir(), BytesMax: 64 << 20}} {
+		t.Run(name, func(t *testing.T) {
+			if store != nil && testing.Short() {
+				t.Skip("it fills 64 MiB")
+			}
+			besideStuckTopic(t, func(t *testing.T, c *kafkatest.Cluster, open func(omnibus.Config) *omnibus.Producer) {
+				p := open(omnibus.Config{Journal: store})
+				if _, err := p.Send(t.Context(), omnibus.Record{Topic: "healthy"}); err != nil {
+					t.Fatal(err)
+				}
+
+				for n := range 50 {
+					topic := fmt.Sprint("short-", n)
+					c.CreateTopic(topic, 1, nil)
+					if _, err := p.Send(t.Context(), omnibus.Record{Topic: topic}); err != nil {
+						t.Fatal(err)
+					}
+					c.Fail(kafkatest.Produce, kerr.NotEnoughReplicas.Code, kafkatest.Always, kafkatest.OnTopic(topic))
+
+					for _, size := range []int{500_000, 10_000, 200} {
+						for p.TryEnqueueFunc(t.Context(), omnibus.Record{Topic: topic, Value: make([]byte, size)}, nil) == nil {
+							synctest.Wait()
+						}
+						time.Sleep(100 * time.Millisecond)
+					}
+				}
+
+				for i := range 6000 {
+					if err := p.TryEnqueueFunc(t.Context(), omnibus.Record{Topic: "healthy", Value: make([]byte, 200)}, nil); err != nil {
+						t.Fatalf("record %d: %v", i, err)
+					}
+					time.Sleep(time.Millisecond)
+				}
+				time.Sleep(100 * time.Millisecond)
+				if acked := p.Stats().Topics["healthy"].Acked; acked != 6001 {
+					t.Errorf("%d records were acknowledged", acked)
+				}
+			})
+		})
+	}
+}
+
 // gauges are the numbers of Stats that describe the present.
 var gauges = strings.Fields(`Pending RequestsInFlight BufferBytes BufferUsedBytes BufferHeldBytes Blocked BlockedLongest CallbacksPending MetadataAge
-	MetadataWaiting JournalRecords JournalBytes JournalMissing JournalNotes JournalOldestNote ReceiveWindowBytes`)
+	MetadataWaiting JournalRecords JournalBytes JournalBytesMax JournalMissing JournalNotes JournalOldestNote ReceiveWindowBytes`)
 
 // counters returns all other numbers of a part of Stats by their paths.
 func counters(path string, v reflect.Value, into map[string]int64) map[string]int64 {

@@ -19,11 +19,12 @@ const (
 	floodPayload = 1500
 )
 
-// scheduleFlood makes some schedules fill the buffer with one topic's records. The flood comes with a fault, if there is one, so that
-// these records are stuck.
+// scheduleFlood makes some schedules fill the buffer with one topic's records, and crowded ones with those of all topics but one.
+// The flood comes with a fault, if there is one, so that these records are stuck.
 func (s *schedule) scheduleFlood(plan fault.Plan) {
 	d := simgen.NewRand(s.setup.Seed, simgen.ForFlood)
-	if len(s.setup.Topics) < 2 || s.setup.Client.BufferBytes > floodBufferBytesMax || !d.Percent(floodsOf100) {
+	isDrawn := len(s.setup.Topics) >= 2 && s.setup.Client.BufferBytes <= floodBufferBytesMax && d.Percent(floodsOf100)
+	if !isDrawn && !s.setup.IsCrowded {
 		return
 	}
 
@@ -31,31 +32,39 @@ func (s *schedule) scheduleFlood(plan fault.Plan) {
 	if len(plan) > 0 {
 		at = plan[d.IntN(len(plan))].StartTime()
 	}
-	flooded := d.IntN(len(s.setup.Topics))
-	s.After(at, func() { s.flood(flooded, d) })
+
+	count := 1
+	if s.setup.IsCrowded {
+		count = len(s.setup.Topics) - 1
+	}
+	first := d.IntN(len(s.setup.Topics))
+	s.After(at, func() { s.flood(first, count, d) })
 }
 
-// flood produces to one topic until it is refused. Another topic must then still have room.
-func (s *schedule) flood(flooded int, d simgen.Rand) {
+// flood produces to count topics in turn, until each is refused. The next topic must then still have room.
+func (s *schedule) flood(first, count int, d simgen.Rand) {
 	for _, t := range s.client.topics {
 		if len(t.acc.Partitions()) == 0 || s.doing.closed {
 			return
 		}
 	}
 
+	topics := len(s.client.topics)
 	othersWait := false
-	for i, t := range s.client.topics {
-		othersWait = othersWait || (i != flooded && t.hasPendingRecords())
+	for i := count; i < topics; i++ {
+		othersWait = othersWait || s.client.topics[(first+i)%topics].hasPendingRecords()
 	}
 
-	for s.client.appendErr = nil; s.client.appendErr == nil; {
-		s.produce(&record{topic: flooded, partition: d.Int32N(60), payload: floodPayload})
+	for i := range count {
+		for s.client.appendErr = nil; s.client.appendErr == nil; {
+			s.produce(&record{topic: (first + i) % topics, partition: d.Int32N(60), payload: floodPayload})
+		}
 	}
 
-	other := (flooded + 1) % len(s.client.topics)
+	other := (first + count) % topics
 	s.produce(&record{topic: other, partition: d.Int32N(60)})
 	if err := s.client.appendErr; !othersWait && errors.Is(err, accumulator.ErrFull) {
-		s.ReportViolation("the records of topic %d have taken the room of topic %d: %v", flooded, other, err)
+		s.ReportViolation("the records of %d topics from topic %d on have taken the room of topic %d: %v", count, first, other, err)
 	}
 }
 

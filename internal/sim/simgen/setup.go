@@ -20,6 +20,8 @@ type Setup struct {
 	// RefusalsOnly is set if the only faults are records that are refused because of their content, and lost requests and
 	// responses.
 	RefusalsOnly bool
+	// IsCrowded is set if there are many topics.
+	IsCrowded bool
 }
 
 // ProducerConfig is the configuration of the producer. In JSON its durations are in nanoseconds.
@@ -135,6 +137,7 @@ const (
 	ForPeers    = 16
 	ForLinks    = 1 << 20
 	ForFlood    = ForLinks - 1
+	ForCrowd    = ForLinks - 2
 )
 
 // generateSetup draws the configuration of a seed.
@@ -143,6 +146,9 @@ func generateSetup(seed uint64) *Setup {
 	s := &Setup{Seed: seed, Client: generateProducerConfig(d), Cluster: generateClusterConfig(d), Load: generateWorkload(d)}
 	for i := range 1 + d.IntN(3) {
 		s.Topics = append(s.Topics, generateTopicConfig(d, i))
+	}
+	if d := NewRand(seed, ForCrowd); d.Percent(1) {
+		s.addCrowd(d)
 	}
 	if d := NewRand(seed, ForUpgrade); s.Cluster.ByName && d.Percent(50) {
 		s.Cluster.IDsFrom = 1 + d.DurationUpTo(FaultsEnd)
@@ -160,6 +166,15 @@ func generateSetup(seed uint64) *Setup {
 		s.Cluster.Late, s.Cluster.Mute = false, false
 	}
 	return s
+}
+
+// addCrowd adds many topics, and a buffer in which each of them can hold a record after the others have taken all that they may.
+func (s *Setup) addCrowd(d Rand) {
+	s.IsCrowded = true
+	s.Client.BufferBytes = 2 << 20
+	for range 8 + d.IntN(18) {
+		s.Topics = append(s.Topics, generateTopicConfig(d, len(s.Topics)))
+	}
 }
 
 // enableRejections makes topics refuse some records because of their content, or batches because of their size. Even with lost

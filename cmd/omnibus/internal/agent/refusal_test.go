@@ -1,6 +1,7 @@
 package agent_test
 
 import (
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
@@ -74,7 +75,7 @@ func TestAgent_AStuckTopicLeavesTheOthersRoom(t *testing.T) {
 func stuckRig(t *testing.T, topics string) *rig {
 	t.Parallel()
 	r := &rig{T: t, cluster: kafkatest.Start(t, kafkatest.Nodes(1)), dir: t.TempDir(), topics: topics}
-	for _, topic := range []string{"a", "b", "c", "idle"} {
+	for _, topic := range []string{"a", "b"} {
 		r.cluster.CreateTopic(topic, 1, nil)
 	}
 	r.cluster.Fail(kafkatest.Produce, kerr.NotEnoughReplicas.Code, kafkatest.Always)
@@ -102,10 +103,15 @@ func TestAgent_FailsItsHealthWhenEachAllowedTopicIsFull(t *testing.T) {
 
 func TestAgent_FailsItsHealthWhenNotEvenAnIdleTopicHasRoom(t *testing.T) {
 	r := stuckRig(t, "*")
+	r.fill("a")
+
+	topics := 0
 	testutil.Eventually(t, "/health fails", func() bool {
-		for _, topic := range []string{"a", "b", "c"} {
-			r.fill(topic)
-		}
+		topics++
+		topic := fmt.Sprint("stuck-", topics)
+		r.cluster.CreateTopic(topic, 1, nil)
+		r.post(topic, strings.Repeat("x", 1_900))
+
 		status, _ := r.do(http.MethodGet, r.http+"/health", nil)
 		return status == http.StatusServiceUnavailable
 	})
