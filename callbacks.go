@@ -1,6 +1,7 @@
 package omnibus
 
 import (
+	"errors"
 	"fmt"
 	"runtime/debug"
 	"sync"
@@ -29,18 +30,18 @@ func (c *failureCounters) countRejection(e *RecordError) {
 
 // lastRejectionReason returns why the latest record was rejected. The text of errors from the application's own code is left
 // out, because it may contain data of the record.
-func (p *Producer) lastRejectionReason() string {
+func (p *Producer) lastRejectionReason() error {
 	e := p.failures.lastRejection.Load()
 	switch {
 	case e == nil:
-		return ""
+		return nil
 	case e.Where == WhereInterceptor, e.Where == WhereKeySerializer, e.Where == WhereValueSerializer,
 		e.Where == WherePartitioner && p.settings.Partitioner != nil:
-		return "the application's " + e.Where + " returned an error"
+		return errors.New("the application's " + e.Where + " returned an error")
 	case e.Where == WhereContext:
-		return "the call's context was done"
+		return errors.New("the call's context was done")
 	}
-	return e.Err.Error()
+	return e.Err
 }
 
 // completeBatch reports the outcome of a batch. It runs on the send loop. Goroutines that wait for a Delivery are woken at once;

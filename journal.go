@@ -271,13 +271,14 @@ func (j *journalProducer) failRemaining() {
 func (j *journalProducer) stats() JournalStats {
 	s := JournalStats{JournalMissing: int64(len(j.forwarder.MissingPositions())), JournalRecords: j.forwarder.PendingRecords()}
 	if err := j.forwarder.BlockedErr(); err != nil && s.JournalRecords > 0 {
-		s.JournalTrouble = err.Error()
+		s.JournalErr = err
 	}
 	if j.disk == nil {
 		return s
 	}
 	if rejected := j.forwarder.OverflowCount(); rejected > 0 {
-		s.JournalRecords, s.JournalTrouble = s.JournalRecords+rejected, cmp.Or(s.JournalTrouble, j.disk.OverflowError().Error())
+		s.JournalRecords += rejected
+		s.JournalErr = cmp.Or(s.JournalErr, j.disk.OverflowError())
 	}
 	// The sum could count a record twice. 0 must mean that nothing is left to do.
 	s.JournalRecords = max(s.JournalRecords, j.forwarder.Checkpointer().UnstoredRejections())
@@ -285,7 +286,16 @@ func (j *journalProducer) stats() JournalStats {
 	for _, segment := range j.disk.Log().Segments() {
 		s.JournalBytes += segment.Bytes
 	}
+	s.JournalBytesMax = j.disk.Log().BytesMax()
 	notes := j.disk.Log().NoteStats()
 	s.JournalNotes, s.JournalNotesEvicted, s.JournalOldestNote = int64(notes.Count), notes.Evicted, notes.Age
 	return s
+}
+
+// fullTopics returns the topics of Stats.JournalFull, each with the reason.
+func (j *journalProducer) fullTopics() map[string]error {
+	if j.disk == nil {
+		return nil
+	}
+	return j.disk.FullTopics()
 }

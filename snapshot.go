@@ -55,7 +55,8 @@ type PartitionSnapshot struct {
 	Wait string
 	// Due is the time until that batch is sent or retried, or 0 if it is unknown.
 	Due time.Duration
-	// Trouble is the error of the last attempt, or "" if it succeeded.
+	// Err is the error of the last attempt, or nil if it succeeded. Trouble is its text.
+	Err     error `json:"-"`
 	Trouble string
 }
 
@@ -75,7 +76,8 @@ type BrokerSnapshot struct {
 	// Retry is the time until the next attempt to connect, Throttled the time for which the broker still throttles the
 	// producer. Both are 0 if they do not apply.
 	Retry, Throttled time.Duration
-	// Trouble is the reason why the broker cannot be reached, or "".
+	// Err is the reason why the broker cannot be reached, or nil. Trouble is its text.
+	Err     error `json:"-"`
 	Trouble string
 }
 
@@ -140,8 +142,9 @@ func partitionSnapshot(now time.Duration, c *core.Core, p *core.Partition) Parti
 		Topic: p.Topic.Name, Partition: p.Part.Number, Leader: -1,
 		Batches: q.Batches, Records: q.Records, RecordsBytes: q.RecordsBytes, InFlight: p.InFlight,
 		BatchBytes: p.Part.Settings.FullBatchBytes(p.InFlight),
-		Age:        max(now-q.Oldest, 0), Wait: partitionWaitNames()[q.Wait], Due: timeUntil(now, q.Due), Trouble: errorText(p.Part.LastError()),
+		Age:        max(now-q.Oldest, 0), Wait: partitionWaitNames()[q.Wait], Due: timeUntil(now, q.Due), Err: p.Part.LastError(),
 	}
+	out.Trouble = errorText(out.Err)
 	if q.Batches > 0 {
 		out.WaitingAge = max(now-q.OldestWaiting, 0)
 	}
@@ -155,8 +158,9 @@ func brokerSnapshot(now time.Duration, c *core.Core, n *core.Node) BrokerSnapsho
 	l := c.ConnStatus(n)
 	out := BrokerSnapshot{
 		ID: n.ID, Address: n.Address, State: "disconnected", Ready: l.Ready, Compressing: l.Encoding,
-		Retry: timeUntil(now, l.RetryAt), Throttled: timeUntil(now, l.ThrottledUntil), Trouble: errorText(n.Status.DisconnectReason()),
+		Retry: timeUntil(now, l.RetryAt), Throttled: timeUntil(now, l.ThrottledUntil), Err: n.Status.DisconnectReason(),
 	}
+	out.Trouble = errorText(out.Err)
 	switch {
 	case l.Connected:
 		out.State = "connected"
@@ -205,7 +209,8 @@ type TopicWait struct {
 	// this client's credentials), "topic" (it does not exist), "leader" (the topic is new, or has lost its leaders) or
 	// "partition" (the topic has fewer partitions than a record names).
 	Wait string
-	// Trouble explains Wait and has advice. It is "" for OtherTopics.
+	// Err explains Wait and has advice. It is nil for OtherTopics. Trouble is its text.
+	Err     error `json:"-"`
 	Trouble string
 }
 
@@ -219,7 +224,7 @@ func topicWaits(pipe *pipeline.Pipeline) []TopicWait {
 	named := min(len(waits), sender.CounterKeysMax)
 	list := make([]TopicWait, 0, named)
 	for _, w := range waits[:named] {
-		list = append(list, TopicWait{Topic: w.Topic, Callers: w.Callers, Age: w.Age, Wait: waitReasonNames()[w.Reason], Trouble: w.Err.Error()})
+		list = append(list, TopicWait{Topic: w.Topic, Callers: w.Callers, Age: w.Age, Wait: waitReasonNames()[w.Reason], Err: w.Err, Trouble: w.Err.Error()})
 	}
 	var others [cluster.WaitReasons]TopicWait
 	for _, w := range waits[named:] {

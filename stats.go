@@ -34,6 +34,8 @@ type Stats struct {
 	TopicWaits []TopicWait
 	// JournalWaits lists the topics whose records stay in the journal because they cannot be sent, sorted by name.
 	JournalWaits []JournalWait
+	// JournalFull lists the topics whose records cannot be sent and have used up their room in the journal, sorted by name.
+	JournalFull []JournalWait
 	// Brokers has the statistics of the Produce requests to each broker, by broker id. If there are more than 1,000
 	// brokers, the later ones share the entry OtherBrokers.
 	Brokers map[int32]BrokerStats
@@ -86,8 +88,9 @@ type RecordStats struct {
 	Accepted, Refused int64
 	// RefusalTrouble is the reason why the latest rejected record was rejected, or "". For example, the topic does not
 	// exist, the client may not write to it, or the buffer is full. For an error from the application's own code, it
-	// only names the place.
+	// only names the place. RefusalErr is the same as an error.
 	RefusalTrouble string
+	RefusalErr     error `json:"-"`
 	// Acked counts records that are in the log, NotWritten those that are certainly not, Unknown those that may be, and
 	// Pending those without an outcome yet.
 	Acked, NotWritten, Unknown, Pending int64
@@ -184,9 +187,10 @@ type MetadataStats struct {
 // record each time that it is read for sending. So it may exceed the sum of the outcomes and Pending.
 type JournalStats struct {
 	// JournalRecords is the number of records that are neither in Kafka nor in the subfolder refused yet, JournalBytes the
-	// disk space that the journal uses.
-	JournalRecords, JournalBytes int64
-	// JournalTrouble is the reason why these records are still waiting: the latest error, or "" if none is known.
+	// disk space that the journal uses, and JournalBytesMax its limit. An outbox has no bytes.
+	JournalRecords, JournalBytes, JournalBytesMax int64
+	// JournalErr is the reason why these records are still waiting: the latest error, or nil if none is known. JournalTrouble is its text.
+	JournalErr     error `json:"-"`
 	JournalTrouble string
 	// JournalMissing counts records that were skipped by a bug in this package: they have no outcome although later
 	// records of the journal do. They are kept, and included in JournalRecords. The count may be too high for a moment.
@@ -203,7 +207,8 @@ type JournalWait struct {
 	Topic string
 	// InDoubt is set if it is unknown which records the topic has. The records then wait for an operator.
 	InDoubt bool
-	// Trouble is the reason, with advice.
+	// Err is the reason, with advice. Trouble is its text.
+	Err     error `json:"-"`
 	Trouble string
 }
 
@@ -218,8 +223,10 @@ func (p *Producer) Stats() Stats {
 	s := p.journal.counted.Load().stats()
 	s.fillFromProducer(p)
 	s.JournalStats = p.journal.stats()
+	s.JournalTrouble = errorText(s.JournalErr)
 	if s.JournalRecords > 0 {
 		s.JournalWaits = journalWaits(p.journal.forwarder.TopicErrors())
+		s.JournalFull = journalWaits(p.journal.fullTopics())
 	}
 	return s
 }
@@ -238,7 +245,7 @@ func pipelineStats(pipe *pipeline.Pipeline) Stats {
 func journalWaits(reasons map[string]error) (waits []JournalWait) {
 	for _, topic := range slices.Sorted(maps.Keys(reasons)) {
 		_, inDoubt := errors.AsType[*checkpoint.InDoubtError](reasons[topic])
-		waits = append(waits, JournalWait{Topic: topic, InDoubt: inDoubt, Trouble: reasons[topic].Error()})
+		waits = append(waits, JournalWait{Topic: topic, InDoubt: inDoubt, Err: reasons[topic], Trouble: reasons[topic].Error()})
 	}
 	return waits
 }
@@ -316,7 +323,9 @@ func (s *Stats) fillFromProducer(p *Producer) {
 	callbacks := p.callbacks.Stats()
 	s.CallbacksPending, s.CallbacksHeld = int64(callbacks.PendingRecords), int64(callbacks.SlowJobs)
 	s.LogLinesDropped = p.logQueue.Dropped()
-	s.Refused, s.RefusalTrouble = p.failures.rejected.Load(), p.lastRejectionReason()
+	s.Refused = p.failures.rejected.Load()
+	s.RefusalErr = p.lastRejectionReason()
+	s.RefusalTrouble = errorText(s.RefusalErr)
 	s.Panics = p.failures.panics.Load() + int64(callbacks.Panics)
 }
 

@@ -53,6 +53,8 @@ func scalarMetrics() []metricDef {
 			Value: func(s *omnibus.Stats) int64 { return int64(min(len(s.JournalTrouble), 1)) }},
 		metricdefs.Metric{Name: "journal_missing_records", Help: "Records of the journal that were skipped because of a bug. They are kept, and the log identifies them.",
 			Value: func(s *omnibus.Stats) int64 { return s.JournalMissing }},
+		metricdefs.Metric{Name: "journal_max", Unit: "By", Help: "Limit of the journal's disk space.",
+			Value: func(s *omnibus.Stats) int64 { return s.JournalBytesMax }},
 		metricdefs.Metric{Name: "journal_notes", Help: "Notes in the journal, such as the agent's producer ids and idempotency keys.",
 			Value: func(s *omnibus.Stats) int64 { return s.JournalNotes }},
 		metricdefs.Metric{Name: "journal_oldest_note_age", Unit: "s", Help: "Age of the oldest note that expires.",

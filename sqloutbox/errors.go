@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus"
@@ -101,10 +102,20 @@ type troubleLog struct {
 	log           *slog.Logger
 	since, logged time.Time // since is zero while the database works
 	cause         string    // as it was logged
+	err           atomic.Pointer[error]
+}
+
+// current returns the error of the last attempt. Any goroutine may call it.
+func (t *troubleLog) current() error {
+	if err := t.err.Load(); err != nil {
+		return *err
+	}
+	return nil
 }
 
 // failed records a failed attempt to use the database.
 func (t *troubleLog) failed(err error) {
+	t.err.Store(&err)
 	switch now := time.Now(); {
 	case t.since.IsZero():
 		t.since, t.logged, t.cause = now, now, err.Error()
@@ -119,6 +130,7 @@ func (t *troubleLog) failed(err error) {
 
 // worked records a successful attempt.
 func (t *troubleLog) worked() {
+	t.err.Store(nil)
 	if !t.since.IsZero() {
 		t.log.Info("the database works again", "trouble", "database", "event", "ended", "lasted", time.Since(t.since).Round(time.Millisecond))
 		t.since = time.Time{}

@@ -40,6 +40,7 @@ type Relay struct {
 
 	producer atomic.Pointer[omnibus.Producer]
 	working  atomic.Bool
+	trouble  atomic.Pointer[troubleLog]
 	// generation is that of the last lease. A later one is not higher only if the database has gone back.
 	generation atomic.Int64
 	// orderWarning outlasts leases, so that it is logged once.
@@ -79,6 +80,7 @@ func (r *Relay) Run(ctx context.Context) error {
 		log.Warn("the partitioner ignores keys, so the rows of a key do not stay in order")
 	}
 	trouble := &troubleLog{log: log}
+	r.trouble.Store(trouble)
 	for failures := 0; ; {
 		began := time.Now()
 		err := explainPreparedStatementError(r.runLease(ctx, table, log, trouble))
@@ -127,6 +129,14 @@ func (r *Relay) Producer() *omnibus.Producer {
 		return nil
 	}
 	return r.producer.Load()
+}
+
+// DatabaseErr returns why Run could not use the database at its last attempt, or nil if it could.
+func (r *Relay) DatabaseErr() error {
+	if trouble := r.trouble.Load(); trouble != nil {
+		return trouble.current()
+	}
+	return nil
 }
 
 // waitReason returns why rows wait, or "".

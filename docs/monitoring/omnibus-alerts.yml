@@ -160,14 +160,41 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }}: the {{ $labels.kind }} has failed for {{ $value | humanizeDuration }}"
-          description: The agent rejects new records, or the relay cannot read its outbox. /health has the reason.
+          description: The journal accepts no new records, or the relay cannot read its outbox. /health has the reason.
 
       - alert: OmnibusServiceWaiting
-        expr: omnibus_service_trouble_seconds{kind=~"cluster|topic|sending|source"} > 300
+        expr: omnibus_service_trouble_seconds{kind=~"cluster|broker|registry|topic|sending|source"} > 300
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: records cannot be sent for {{ $value | humanizeDuration }} ({{ $labels.kind }} {{ $labels.topic }})"
+          summary: "{{ $labels.instance }}: records cannot be sent for {{ $value | humanizeDuration }} ({{ $labels.kind }} {{ $labels.topic }}{{ $labels.broker }})"
           description: They are sent when the trouble ends. /health has the reason. Watch the disk meanwhile.
+
+      - alert: OmnibusFileUnsent
+        expr: omnibus_service_trouble_seconds{kind="file"} > 60
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: {{ $labels.file }} is left unsent"
+          description: Its lines are lost when it is rotated away. The log has the cause.
+
+      - alert: OmnibusServiceBehind
+        # More than a little was unread for a quarter of an hour, and it is no less than before. A last line without its end is a little.
+        expr: >-
+          min_over_time(omnibus_service_behind_records[15m]) > 1000 and omnibus_service_behind_records >= omnibus_service_behind_records offset 15m
+          or min_over_time(omnibus_service_behind_bytes[15m]) > 1e6 and omnibus_service_behind_bytes >= omnibus_service_behind_bytes offset 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: it does not catch up with its source, and is {{ $value | humanize }} records or bytes behind"
+          description: Retention or rotation may delete what it has not read. Look for a trouble in /health, a low --rate or a quota.
+
+      - alert: OmnibusInputRejected
+        # OmnibusAgentRejects reports that of an agent.
+        expr: >-
+          (increase(omnibus_service_rejected_input_total[15m]) > 0 or on (job, instance) omnibus_service_trouble_seconds{kind="input"})
+          unless on (job, instance) omnibus_agent_rejections_total
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: input was rejected, and did not reach Kafka"
+          description: The log has the places and the reasons. With --dlq, the file has the input.
 
       - alert: OmnibusServiceRejected
         # OmnibusOutboxRefused reports those of a relay.
@@ -194,7 +221,7 @@ groups:
         labels: {severity: info}
         annotations:
           summary: "{{ $labels.instance }}: the log has new lines of level {{ $labels.level }}"
-          description: A healthy service logs none. They also report what has no other alert, such as bad input and expiring certificates.
+          description: A healthy service logs none. They also report what has no other alert, such as expiring certificates.
 
       - alert: OmnibusAgentRejects
         expr: increase(omnibus_agent_rejections_total[5m]) > 0

@@ -95,7 +95,7 @@ func TestThePageFollowsThreeBrokersOfRealKafka(t *testing.T) {
 		login := &session{password: kafkatest.Password}
 		tab := watch(t, "forgetful", kafka.SecureBrokers(kafkatest.ListenerSASL), login)
 		login.logInAgain("not-the-password")
-		tab.saysInBoth("h1", `the login fails at|the cluster rejects the login`, `登录 .*失败|集群拒绝了登录`)
+		tab.saysInBoth("h1", `rejects? the login`, `拒绝了登录`)
 		tab.saysInBoth("#findings", `check the user name and the password`, `登录失败。请检查`)
 		tab.holds(`!/does not answer|cannot be reached|not-the-password/.test(document.querySelector('main > div').innerText)`)
 		tab.picture("login")

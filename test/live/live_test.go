@@ -17,9 +17,10 @@ import (
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/internal/advice"
+	"github.com/omnibus-kafka/omnibus/internal/health"
+	"github.com/omnibus-kafka/omnibus/internal/livepage"
 	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
-	"github.com/omnibus-kafka/omnibus/live"
 )
 
 func TestThePageShowsWhatRuns(t *testing.T) {
@@ -126,20 +127,19 @@ func TestThePageSaysWhatCallersWaitFor(t *testing.T) {
 	}
 	long := strings.Repeat("very-", 40) + "long"
 	await(long)
-	tab.says("h1", `^Nothing is being acknowledged; 1 caller has waited [\d.]+ s for topic `+long+`: it does not exist\.$`)
+	tab.says("h1", `^Nothing is being acknowledged; records wait for topic `+long+`: the topic does not exist\.$`)
 	tab.do(chromedp.EmulateViewport(420, 900))
 	if wide := tab.value("document.documentElement.scrollWidth - innerWidth"); wide > 0 {
 		t.Errorf("a long name makes the page %v pixels too wide", wide)
 	}
 	await("invoices")
-	await("invoices")
-	tab.says("h1", `3 callers have waited [\d.]+ s for topic `+long+` and 1 more: it does not exist\.$`)
+	tab.says("h1", `records wait for topics invoices, `+long+`: the topic does not exist\.$`)
 	tab.says("#findings code", `the brokers do not create it automatically`)
 	tab.picture("missing")
 	s.cluster.Swallow(kafkatest.Metadata, kafkatest.Always)
-	tab.says("h1", `: no broker answers\.$`)
+	tab.says("h1", `; the cluster does not answer\.$`)
 	tab.do(chromedp.Click("#language"))
-	tab.says("h1", `^没有消息被确认；3 个调用者等待主题 `+long+` 等 2 个主题已 [\d.]+ 秒：broker 没有响应。$`)
+	tab.says("h1", `^没有消息被确认；集群没有响应。$`)
 	tab.picture("unanswered-zh")
 }
 
@@ -147,23 +147,47 @@ func TestThePageSaysWhatCallersWaitFor(t *testing.T) {
 func TestThePageWaitsForAProducer(t *testing.T) {
 	s := start(t, load{topics: 1, partitions: 1, rate: 1000})
 	var standby atomic.Bool
-	page := live.Handler(s.producer)
-	proxy := httptest.NewServer(http.StripPrefix("/tools/kafka", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if standby.Load() {
-			http.Error(w, "another relay does it", http.StatusServiceUnavailable)
-			return
-		}
-		page.ServeHTTP(w, r)
-	})))
+	page := livepage.New(livepage.Config{
+		Producer: func() *omnibus.Producer {
+			if standby.Load() {
+				return nil
+			}
+			return s.producer
+		},
+		Report: func() health.Report {
+			role := map[bool]string{false: "active", true: "standby"}[standby.Load()]
+			return health.Report{Summary: health.Summary{Status: health.OK, Role: role}}
+		},
+	})
+	proxy := httptest.NewServer(http.StripPrefix("/tools/kafka", page))
 	t.Cleanup(proxy.Close)
 	tab := browser(t, "en-US")
 	tab.complaints = regexp.MustCompile(`Failed to load resource: .* 503`)
 	tab.do(chromedp.Navigate(proxy.URL + "/tools/kafka/"))
 	tab.says("h1", `all is well`)
 	standby.Store(true)
-	tab.says("h1", `^The application has no producer at the moment; trying again\.$`)
+	tab.saysInBoth("h1", `^This relay stands by\.$`, `^此 relay 处于待命状态。$`)
+	tab.holds(`!document.querySelector('.way').checkVisibility()`)
 	standby.Store(false)
 	tab.says("h1", `all is well`)
+}
+
+func TestThePageFitsWithItsSettingsAndFollowsTheFlow(t *testing.T) {
+	s := start(t, load{topics: 1, partitions: 3, rate: 30})
+	tab := browser(t, "en-US")
+	tab.do(chromedp.EmulateViewport(320, 800), chromedp.Navigate(s.url))
+	tab.says("#spoken", `all is well`)
+
+	tab.do(chromedp.Click(".settings summary"))
+	tab.says(".settings", `max\.in\.flight`)
+	tab.holds(fits)
+
+	tab.do(chromedp.SendKeys("#find", "Orders-2"))
+	tab.says(".partitions tbody", `^orders/2\s+between batches`)
+
+	s.stopLoad()
+	tab.says("#spoken", `^Nothing waits\.$`)
+	tab.says(".partitions tbody", `^orders/2\s+idle`)
 }
 
 func TestThePageShowsAdvice(t *testing.T) {

@@ -35,7 +35,7 @@ func TestThePageExplainsFailedBatchesInChinese(t *testing.T) {
 	s.cluster.Fail(kafkatest.Produce, 87, kafkatest.Always) // INVALID_RECORD
 	tab := browser(t, "zh-CN")
 	tab.do(chromedp.EmulateViewport(320, 800), chromedp.Navigate(s.url))
-	tab.says(".slowest", `broker 认为消息无效`)
+	tab.says(".slowest", `消息无效`)
 	if text := tab.says("main", `发送失败`); strings.Contains(text, "INVALID_RECORD") {
 		t.Errorf("the page has English:\n%s", text)
 	}
@@ -61,7 +61,8 @@ func TestThePageShowsAFullJournalAndItsDrain(t *testing.T) {
 
 	tab := browser(t, "en-US")
 	tab.do(chromedp.EmulateViewport(320, 800), chromedp.Navigate(s.url))
-	tab.saysInBoth("h1", `records wait; the journal is full\.$`, `条在等待；journal 已满。$`)
+	tab.saysInBoth("h1", `records wait; the journal is full for topic orders\.$`, `条在等待；journal 已满（主题 orders）。$`)
+	tab.says(".way .journal", `MiB of 4 MiB on disk`)
 	tab.holds(fits)
 	tab.do(chromedp.Click("#language"))
 	tab.says("#findings .why", `^journal 已满。`)
@@ -73,9 +74,7 @@ func TestThePageShowsAFullJournalAndItsDrain(t *testing.T) {
 		s.cluster.StartBroker(node)
 	}
 	tab.says(".way .journal", `\b0 records`)
-	if heading := tab.says("h1", `^Nothing`); !strings.HasPrefix(heading, "Nothing waits") {
-		t.Errorf("after the drain, the heading is %q", heading)
-	}
+	tab.says("h1", `^Nothing waits`)
 	tab.holds(`document.body.className === 'well'`)
 	tab.picture("drained")
 }
@@ -87,12 +86,5 @@ func TestThePageNamesTheMissingTopicOfAJournal(t *testing.T) {
 	}
 	tab := browser(t, "en-US")
 	tab.do(chromedp.Navigate(s.url))
-	tab.saysInBoth("h1", `1 record waits; .* topic missing: .* does not exist\.$`, `1 条在等待；.*主题 missing .*主题不存在。$`)
-
-	// Between two requests for the topic's metadata, only the journal's finding is left. That is too short to wait for.
-	tab.value(`Promise.all([import(new URL('sentence.js', location.href)), fetch('state').then((r) => r.json())]).then(([{ sentence }, s]) => {
-		const findings = [{ kind: 'journal', topic: 'missing', records: 1, error: s.findings[0].error }];
-		document.body.append(Object.assign(document.createElement('p'), { id: 'between', textContent: sentence({ ...s, findings }) }));
-	}), 0`)
-	tab.says("#between", `1 record waits; the journal cannot send to topic missing: the topic does not exist\.$`)
+	tab.saysInBoth("h1", `1 record waits; records wait for topic missing: the topic does not exist\.$`, `1 条在等待；主题 missing 的消息在等待：主题不存在。$`)
 }

@@ -23,6 +23,7 @@ type scene struct {
 	producer *omnibus.Producer
 	server   *httptest.Server
 	url      string
+	stopLoad func()
 	advice   []advice.Advice // replaces the producer's advice, unless nil
 }
 
@@ -51,7 +52,7 @@ func start(t *testing.T, l load) *scene {
 		t.Fatal(err)
 	}
 	s.producer = p
-	l.run(t, p)
+	s.stopLoad = l.run(t, p)
 	mux := http.NewServeMux()
 	handler := live.Handler(p)
 	mux.Handle("/debug/omnibus/", handler)
@@ -76,8 +77,8 @@ func topicName(i int) string {
 	return fmt.Sprint("topic-", i)
 }
 
-// run sends the load until the test ends, and then closes the producer.
-func (l load) run(t *testing.T, p *omnibus.Producer) {
+// run sends the load until stop is called or the test ends. The end of the test closes the producer.
+func (l load) run(t *testing.T, p *omnibus.Producer) (stop func()) {
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan struct{})
 	go func() {
@@ -89,6 +90,7 @@ func (l load) run(t *testing.T, p *omnibus.Producer) {
 		<-ended
 		p.Shutdown(ctx) // the remaining records are given up
 	})
+	return stop
 }
 
 // send distributes records over topics and keys. It sends a batch every few milliseconds to keep the rate.

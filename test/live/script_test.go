@@ -20,7 +20,7 @@ func TestThePagesScriptIsSound(t *testing.T) {
 		}
 	}
 	dir := t.TempDir()
-	for to, from := range map[string]string{".": "testdata/lint", "page": "../../live/page"} {
+	for to, from := range map[string]string{".": "testdata/lint", "page": "../../internal/livepage/page"} {
 		if err := os.CopyFS(filepath.Join(dir, to), os.DirFS(from)); err != nil {
 			t.Fatal(err)
 		}

@@ -111,6 +111,27 @@ tests:
           - {labels: '{alertname="OmnibusServiceWarnings"}', value: 1}
           - {labels: '{alertname="OmnibusAgentRejects"}', value: 1}
           - {labels: '{alertname="OmnibusKeysEvicted"}', value: 1}
+  - name: services that are behind, or leave input unsent
+    interval: 1m
+    input_series:
+      - {series: 'omnibus_service_behind_records{instance="falls back"}', values: '5000+100x30'}
+      - {series: 'omnibus_service_behind_records{instance="catches up"}', values: '900000-1000x30'}
+      - {series: 'omnibus_service_behind_records{instance="keeps up"}', values: '40+1x30'}
+      - {series: 'omnibus_service_behind_bytes{instance="stands"}', values: '5000000x30'}
+      - {series: 'omnibus_service_behind_bytes{instance="half a line"}', values: '70x30'}
+      - {series: 'omnibus_service_trouble_seconds{instance="refuses",kind="file",file="app.log"}', values: '0+60x30'}
+      - {series: 'omnibus_service_rejected_input_total{instance="skips"}', values: '0x20 1x10'}
+      - {series: 'omnibus_service_rejected_input_total{instance="agent"}', values: '0x20 1x10'}
+      - {series: 'omnibus_agent_rejections_total{instance="agent",status="404"}', values: '0x20 1x10'}
+    promql_expr_test:
+      - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 23m
+        exp_samples:
+          - {labels: '{alertname="OmnibusServiceBehind",instance="falls back"}', value: 1}
+          - {labels: '{alertname="OmnibusServiceBehind",instance="stands"}', value: 1}
+          - {labels: '{alertname="OmnibusFileUnsent",instance="refuses"}', value: 1}
+          - {labels: '{alertname="OmnibusInputRejected",instance="skips"}', value: 1}
+          - {labels: '{alertname="OmnibusAgentRejects",instance="agent"}', value: 1}
   - name: what went wrong before the first scrape
     interval: 1m
     input_series:

@@ -166,7 +166,9 @@ func (a *agent) run(ctx context.Context, config omnibus.Config) error {
 	a.service.SetProducer(producer)
 	a.service.Register(store.Rejections)
 	a.service.Watch(func() service.State {
-		return service.State{Producer: producer, Rejected: rejected.Total(), JournalErr: store.Err(), Refusals: store.Refusals()}
+		return service.State{
+			Producer: producer, Rejected: rejected.Total(), RejectedInput: store.RejectedInput(), JournalErr: store.Err(), Refusals: store.Refusals(),
+		}
 	})
 	a.printAddresses()
 	a.serve(ctx, store, producer)

@@ -67,10 +67,6 @@ func (r *rounds) scanAndCollect(ctx context.Context) ([]task, error) {
 	if err := cmp.Or(context.Cause(ctx), r.err); err != nil {
 		return nil, err
 	}
-
-	if r.OnFailed != nil {
-		r.OnFailed(r.failedPaths())
-	}
 	return r.collect(time.Now()), nil
 }
 

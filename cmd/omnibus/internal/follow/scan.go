@@ -48,8 +48,8 @@ type Config struct {
 	Notify func(string)
 	// OnLoss, if not nil, is called for each loss, in addition to Notify.
 	OnLoss func(Loss)
-	// OnFailed, if not nil, is called with Result.Failed as it is before each round.
-	OnFailed func(paths []string)
+	// OnProgress, if not nil, is called about twice a second with Follow.
+	OnProgress func(Progress)
 	// OnIdle, if not nil, is called every few seconds while there is nothing to read.
 	OnIdle func()
 	// Recover is deferred in each goroutine.
@@ -168,6 +168,7 @@ type follower struct {
 	unsaved      urgency
 	nextLazySave time.Time
 	err          error  // of the watching goroutine
+	reportedCalm *calm  // see reportProgress
 	block        []byte // the buffer of the current reading
 
 	said    map[message]bool
@@ -505,6 +506,7 @@ func (f *follower) watch(ctx context.Context) {
 			if f.err == nil && time.Since(f.scanned) > watchedWithin/2 {
 				f.err = f.scan()
 			}
+			f.reportProgress()
 			f.mu.Unlock()
 		}
 	})

@@ -2,5 +2,5 @@
 // It also implements `omnibus advise`, which asks such a page which settings of its producer should be changed.
 //
 // Listen opens the addresses before anything is sent, so that a mistake in them is reported early. While there is no
-// producer, the pages show that. This is so at the beginning, and while a relay stands by.
+// producer, the live page has only the service's report. This is so at the beginning, and while a relay stands by.
 package observe

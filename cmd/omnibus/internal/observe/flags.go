@@ -12,6 +12,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+	"github.com/omnibus-kafka/omnibus/internal/health"
+	"github.com/omnibus-kafka/omnibus/internal/livepage"
 	"github.com/omnibus-kafka/omnibus/internal/syserr"
 )
 
@@ -35,10 +37,13 @@ func (f *Flags) AddMetricsTo(flags *pflag.FlagSet) {
 		"a port (localhost only) or host:port; port 0 picks a free port and prints it")
 }
 
+// IsEmpty reports whether neither flag has an address.
+func (f *Flags) IsEmpty() bool { return f.Metrics == "" && f.Live == "" }
+
 // Listen opens the addresses, prints them and starts serving. Without an address it returns a nil Server, whose
-// methods do nothing.
-func (f *Flags) Listen(stderr io.Writer) (*Server, error) {
-	if f.Metrics == "" && f.Live == "" {
+// methods do nothing. The live page shows the report of a service. If report is nil, it has only what the producer knows.
+func (f *Flags) Listen(stderr io.Writer, report func() health.Report) (*Server, error) {
+	if f.IsEmpty() {
 		return nil, nil
 	}
 	forMetrics, err := listen("--metrics", f.Metrics)
@@ -61,11 +66,11 @@ func (f *Flags) Listen(stderr io.Writer) (*Server, error) {
 		fmt.Fprintf(stderr, "omnibus: the live page is at http://%s/\n", forLive.Addr())
 	}
 	host, _, _ := net.SplitHostPort(f.Live)
-	return serve(forMetrics, forLive, host, f.errorRewriter()), nil
+	return serve(forMetrics, forLive, host, livepage.Config{Report: report, Rewrite: f.ErrorRewriter()}), nil
 }
 
-// errorRewriter returns the function that puts the command's names into the errors on the live page.
-func (f *Flags) errorRewriter() func(string) string {
+// ErrorRewriter returns the function that puts the command's names into the errors that are served.
+func (f *Flags) ErrorRewriter() func(string) string {
 	rewrite := new(cli.ErrorRewriter).Rewrite
 	if f.command == nil || f.command.Lookup("bytes-max") == nil {
 		return rewrite

@@ -13,7 +13,7 @@ func TestErrorsOnThePageNameOnlyFlagsThatTheCommandHas(t *testing.T) {
 		var f Flags
 		f.AddTo(command)
 
-		if got := f.errorRewriter()("raise BytesMax"); got != want {
+		if got := f.ErrorRewriter()("raise BytesMax"); got != want {
 			t.Errorf("with --%s: got %q, want %q", flag, got, want)
 		}
 	}

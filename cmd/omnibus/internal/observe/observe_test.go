@@ -75,7 +75,7 @@ func TestAPlaceIsAPortOfThisMachineOrAnAddress(t *testing.T) {
 		{flags: observe.Flags{Live: "here"}, err: `--live is "here", want`},
 	} {
 		var told bytes.Buffer
-		server, err := e.flags.Listen(&told)
+		server, err := e.flags.Listen(&told, nil)
 		server.Close()
 		if e.err != "" {
 			_, busy := errors.AsType[*observe.AddrInUseError](err)
@@ -127,7 +127,7 @@ func TestThePictureIsSeenFromOutsideWhereItListensThere(t *testing.T) {
 		{"0", "", http.StatusForbidden},
 	} {
 		var told bytes.Buffer
-		server, err := (&observe.Flags{Live: e.at}).Listen(&told)
+		server, err := (&observe.Flags{Live: e.at}).Listen(&told, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -159,7 +159,7 @@ func statusOf(t *testing.T, address, host string) int {
 func TestOneAddressMayHaveTwoNames(t *testing.T) {
 	port := fmt.Sprint(testutil.FreePort(t))
 	var told bytes.Buffer
-	server, err := (&observe.Flags{Metrics: "localhost:" + port, Live: port}).Listen(&told)
+	server, err := (&observe.Flags{Metrics: "localhost:" + port, Live: port}).Listen(&told, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -172,7 +172,7 @@ func TestOneAddressMayHaveTwoNames(t *testing.T) {
 func TestMetricsAndThePictureShareAnAddressOrHaveTheirOwn(t *testing.T) {
 	for _, flags := range []observe.Flags{{Metrics: ":0", Live: "0"}, {Metrics: "127.0.0.1:0", Live: "localhost:0"}} {
 		var told bytes.Buffer
-		server, err := flags.Listen(&told)
+		server, err := flags.Listen(&told, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -183,7 +183,7 @@ func TestMetricsAndThePictureShareAnAddressOrHaveTheirOwn(t *testing.T) {
 		if status, body := get(t, metrics); status != http.StatusOK || !strings.Contains(body, "go_goroutines") || strings.Contains(body, "omnibus_") {
 			t.Errorf("%s without a producer: %d, %s", metrics, status, body)
 		}
-		if status, body := get(t, live); status != http.StatusServiceUnavailable || !strings.Contains(body, "Nothing has been sent yet") {
+		if status, body := get(t, live+"state"); status != http.StatusOK || !strings.Contains(body, `"no_producer":true`) {
 			t.Errorf("%s without a producer: %d, %s", live, status, body)
 		}
 		for _, id := range []string{"first", "second"} { // a command with --resume may have several producers
@@ -192,7 +192,7 @@ func TestMetricsAndThePictureShareAnAddressOrHaveTheirOwn(t *testing.T) {
 			if _, body := get(t, metrics); !strings.Contains(body, `omnibus_pending_records{client_id="`+id+`"} 0`) {
 				t.Errorf("no metrics of the %s producer", id)
 			}
-			if status, _ := get(t, live); status == http.StatusServiceUnavailable {
+			if _, body := get(t, live+"state"); !strings.Contains(body, `"value":"`+id+`"`) {
 				t.Errorf("no picture of the %s producer", id)
 			}
 			p.Close()
@@ -204,7 +204,7 @@ func TestMetricsAndThePictureShareAnAddressOrHaveTheirOwn(t *testing.T) {
 // Neither an open live page nor a silent connection must delay the end of a command.
 func TestTheEndWaitsForNobody(t *testing.T) {
 	var told bytes.Buffer
-	server, err := (&observe.Flags{Metrics: ":0", Live: ":0"}).Listen(&told)
+	server, err := (&observe.Flags{Metrics: ":0", Live: ":0"}).Listen(&told, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -322,7 +322,7 @@ func TestATakenPortIsToldBeforeAnythingIsSent(t *testing.T) {
 
 func TestTopicsThatCallsWaitForAreBoundedOverAllScrapes(t *testing.T) {
 	var told bytes.Buffer
-	server, err := (&observe.Flags{Metrics: "0"}).Listen(&told)
+	server, err := (&observe.Flags{Metrics: "0"}).Listen(&told, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/omnibus-kafka/omnibus"
-	"github.com/omnibus-kafka/omnibus/live"
+	"github.com/omnibus-kafka/omnibus/internal/livepage"
 	"github.com/omnibus-kafka/omnibus/metrics"
 )
 
@@ -32,21 +32,14 @@ const (
 
 // Server serves the addresses of Flags.
 type Server struct {
-	registry     *prometheus.Registry
-	health       atomic.Pointer[http.Handler]
-	servers      []*http.Server
-	running      sync.WaitGroup
-	end          context.CancelFunc // cancels all requests
-	measured     atomic.Pointer[omnibus.Producer]
-	current      atomic.Pointer[func() *omnibus.Producer] // of the live page
-	allowedHosts []string                                 // host names accepted for the live page, in addition to the loopback's
-	rewrite      func(string) string                      // for the errors on the live page
+	registry *prometheus.Registry
+	health   atomic.Pointer[http.Handler]
+	servers  []*http.Server
+	running  sync.WaitGroup
+	end      context.CancelFunc // cancels all requests
+	measured atomic.Pointer[omnibus.Producer]
+	current  atomic.Pointer[func() *omnibus.Producer] // of the live page
 
-	page struct {
-		sync.Mutex
-		producer     *omnibus.Producer
-		http.Handler // of producer
-	}
 	counted struct {
 		sync.Mutex
 		producer             *omnibus.Producer
@@ -56,16 +49,17 @@ type Server struct {
 
 // serve starts serving on both listeners. They may be the same, or nil. host is the user's name for the host of the live
 // page, or "".
-func serve(forMetrics, forLive net.Listener, host string, rewrite func(string) string) *Server {
-	s := &Server{registry: prometheus.NewRegistry(), rewrite: rewrite}
+func serve(forMetrics, forLive net.Listener, host string, page livepage.Config) *Server {
+	s := &Server{registry: prometheus.NewRegistry()}
 	s.registry.MustRegister(producerCollector{s}, collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	ctx, end := context.WithCancel(context.Background())
 	s.end = end
+	page.Producer = s.producer
 	if forLive != nil {
-		s.allowedHosts = allowedHosts(forLive.Addr())
+		page.Hosts = allowedHosts(forLive.Addr())
 		if host != "" {
-			s.allowedHosts = append(s.allowedHosts, host)
+			page.Hosts = append(page.Hosts, host)
 		}
 	}
 	metricsPages, livePages := http.NewServeMux(), http.NewServeMux()
@@ -77,7 +71,7 @@ func serve(forMetrics, forLive net.Listener, host string, rewrite func(string) s
 	options := promhttp.HandlerOpts{MaxRequestsInFlight: scrapesMax, DisableCompression: true} // as metrics.Handler
 	metricsPages.Handle(metricsPath, promhttp.HandlerFor(s.registry, options))
 	metricsPages.HandleFunc("GET /health", s.serveHealth)
-	livePages.HandleFunc("/", s.serveLive)
+	livePages.Handle("/", livepage.New(page))
 	s.start(ctx, forMetrics, metricsPages)
 	if forLive != forMetrics {
 		s.start(ctx, forLive, livePages)
@@ -154,7 +148,7 @@ func (s *Server) serveHealth(w http.ResponseWriter, r *http.Request) {
 		(*handler).ServeHTTP(w, r)
 		return
 	}
-	http.Error(w, "The command is not a service, or is still starting.", http.StatusServiceUnavailable)
+	http.Error(w, "The command is still starting, or has no /health.", http.StatusServiceUnavailable)
 }
 
 // Close ends all requests. It waits a moment for a running scrape.
@@ -179,23 +173,6 @@ func (s *Server) producer() *omnibus.Producer {
 		return (*current)()
 	}
 	return nil
-}
-
-// serveLive serves the live page of the current producer.
-func (s *Server) serveLive(w http.ResponseWriter, r *http.Request) {
-	p := s.producer()
-	if p == nil {
-		w.Header().Set("Refresh", "1")
-		http.Error(w, "Nothing has been sent yet, or another relay is active.", http.StatusServiceUnavailable)
-		return
-	}
-	s.page.Lock()
-	if s.page.producer != p {
-		s.page.producer, s.page.Handler = p, live.Handler(p, live.Hosts(s.allowedHosts...), live.RewriteErrors(s.rewrite))
-	}
-	page := s.page.Handler
-	s.page.Unlock()
-	page.ServeHTTP(w, r)
 }
 
 // producerCollector collects the metrics of the current producer.

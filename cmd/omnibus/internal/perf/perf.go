@@ -139,7 +139,7 @@ func runPerf(ctx context.Context, f *cli.Factory, o *perfOptions) (err error) {
 	if err := errors.Join(err, planErr); err != nil {
 		return cli.UsageError(err)
 	}
-	watchers, err := o.Observe.Listen(f.IO.Err)
+	watchers, err := o.Observe.Listen(f.IO.Err, nil)
 	if err != nil {
 		return cli.UsageError(err)
 	}

@@ -23,6 +23,8 @@ type bookmarkSource struct {
 }
 
 func (s *bookmarkSource) open(ctx context.Context) error {
+	s.holder.files.OnProgress = s.holder.display.watchFiles()
+
 	if err := s.restore.open(ctx, &input.Sources{Files: s.holder.files.Files}); err != nil {
 		return err
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/losses"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/service"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/topiccopy"
+	"github.com/omnibus-kafka/omnibus/internal/health"
 )
 
 // fetchMemory is what the responses of the source take, with the garbage that they leave.
@@ -74,7 +75,7 @@ func (t *topicSource) openJob(ctx context.Context) (err error) {
 	}
 
 	t.display.watchSource(func() service.State {
-		return service.State{SourceErr: t.job.Trouble(), Behind: t.job.Behind()}
+		return service.State{SourceErr: t.job.Trouble(), Behind: t.job.Behind(), BehindUnit: health.Records}
 	})
 	return t.job.Describe(ctx)
 }
@@ -169,7 +170,7 @@ func (t *topicSource) handleBadRecord(bad *topiccopy.BadRecordError) {
 }
 
 func (t *topicSource) reportTrouble(err error, isOfSource bool) {
-	if !isOfSource || t.display.service == nil { // a service logs the troubles of its source
+	if !isOfSource || !t.display.service.HasLog() { // a service logs the troubles of its source
 		t.ledger.errors.print(fmt.Errorf("still trying: %w", err))
 	}
 }

@@ -1,10 +1,13 @@
 package produce
 
 import (
+	"sync/atomic"
+
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/observe"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/follow"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/service"
+	"github.com/omnibus-kafka/omnibus/internal/health"
 )
 
 // display shows a run to those who watch it, at a terminal or as a service.
@@ -16,9 +19,8 @@ type display struct {
 	// isEndless is set if a signal is the normal end of the run.
 	isEndless bool
 
-	acks     *ackPrinter      // nil without -o
-	service  *service.Service // nil unless the command runs as one
-	observer *observe.Server  // nil without --metrics and --live
+	acks    *ackPrinter      // nil without -o
+	service *service.Service // nil if nobody can watch
 
 	sourceState     func() service.State // may be nil
 	stuckTopics     func() []string      // whose reading is paused; may be nil
@@ -42,10 +44,31 @@ func (d *display) watchSource(state func() service.State) {
 	d.service.Watch(state)
 }
 
+// watchFiles makes a service report on followed files. The result is follow.Config.OnProgress, or nil if nobody can watch.
+func (d *display) watchFiles() func(follow.Progress) {
+	if d.service == nil {
+		return nil
+	}
+
+	var latest atomic.Pointer[follow.Progress]
+	d.watchSource(func() service.State {
+		files := latest.Load()
+		if files == nil {
+			return service.State{}
+		}
+		return service.State{Behind: &files.UnreadBytes, BehindUnit: health.Bytes, UnsentFiles: files.Failed}
+	})
+	return func(files follow.Progress) { latest.Store(&files) }
+}
+
 // watch shows the run's producer to those who observe it. rejected returns the number of records that Kafka has rejected, and
 // refusal why no record is accepted.
 func (d *display) watch(producer *omnibus.Producer, rejected func() int64, refusal func() error) {
-	d.observer.SetProducer(producer)
+	if d.service == nil {
+		return
+	}
+
+	d.service.SetProducer(producer)
 	d.service.Watch(func() service.State {
 		var state service.State
 		if d.sourceState != nil {
@@ -54,6 +77,7 @@ func (d *display) watch(producer *omnibus.Producer, rejected func() int64, refus
 
 		state.Producer = producer
 		state.Rejected = rejected()
+		state.RejectedInput = d.ledger.badInputs.Load()
 		state.JournalErr = refusal()
 		return state
 	})

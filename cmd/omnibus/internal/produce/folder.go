@@ -6,14 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"sync/atomic"
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/follow"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/losses"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/service"
 )
 
 // folderStallWarning says what it costs that a run with folders waits for Kafka.
@@ -33,11 +31,10 @@ type folderSource struct {
 	accepted        uint64
 	result          follow.Result
 	awaitTopicCheck func()
-	failed          atomic.Pointer[[]string] // the files that cannot be read now
 }
 
 func (f *folderSource) open(ctx context.Context) (err error) {
-	f.display.watchSource(func() service.State { return service.State{SourceErr: f.trouble()} })
+	f.config.OnProgress = f.display.watchFiles()
 
 	if f.awaitTopicCheck, err = f.checkPathKey(&f.to.config); err != nil {
 		return cli.UsageError(err)
@@ -59,7 +56,6 @@ func (f *folderSource) read(ctx context.Context) {
 	config.RecordBytesMax = int(f.to.setting("max.request.size"))
 	config.OnIdle = factory.ReleaseMemory
 	config.OnLoss = f.keepLoss
-	config.OnFailed = func(paths []string) { f.failed.Store(&paths) }
 	config.Output, _ = factory.IO.Records().(*os.File)
 
 	var err error
@@ -70,15 +66,6 @@ func (f *folderSource) read(ctx context.Context) {
 	if err = cmp.Or(err, f.ledger.dlq.Close()); err != nil {
 		f.journal.fail("stopped: " + err.Error())
 	}
-}
-
-// trouble returns an error while a file waits for its correction. It is safe for concurrent use.
-func (f *folderSource) trouble() error {
-	failed := f.failed.Load()
-	if failed == nil || len(*failed) == 0 {
-		return nil
-	}
-	return fmt.Errorf("unreadable files: %d, the first is %s; the log has the cause", len(*failed), (*failed)[0])
 }
 
 func (f *folderSource) keepLoss(loss follow.Loss) {

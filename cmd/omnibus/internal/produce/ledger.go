@@ -35,6 +35,9 @@ type ledger struct {
 	abort, giveUp context.CancelCauseFunc
 	stop          atomic.Bool // read no further record
 
+	// badInputs counts the records that are skipped for a fault of their own. Other goroutines read it.
+	badInputs atomic.Int64
+
 	status    runStatus
 	otherRuns uint64 // records that an earlier run has finished, or that are left to the next one
 	skipped   uint64
@@ -103,6 +106,7 @@ func (l *ledger) countSkipped() { l.skipped++ }
 // countBadInput counts a record that is skipped for a fault of its own.
 func (l *ledger) countBadInput() {
 	l.skipped++
+	l.badInputs.Add(1)
 	l.status.badInput = true
 }
 

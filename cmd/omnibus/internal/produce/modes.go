@@ -75,7 +75,7 @@ func newBuilder(w *options, f *cli.Factory) (*builder, error) {
 		b.ledger = newLedger(f.IO.Err, w.Flags.OnBadInput, dlqPlace{path: w.Flags.DLQ, bookmark: w.Resume, inputs: w.Files, stdin: f.IO.In})
 	}
 	b.display = &display{
-		factory: f, flags: &w.Flags, ledger: b.ledger, topic: w.Topic, isEndless: w.runsUntilSignal(), acks: acks, service: w.service, observer: w.observer,
+		factory: f, flags: &w.Flags, ledger: b.ledger, topic: w.Topic, isEndless: w.runsUntilSignal(), acks: acks, service: w.service,
 	}
 	return b, m.Err()
 }

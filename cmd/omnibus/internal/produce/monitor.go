@@ -59,7 +59,7 @@ func (w *monitor) run(ctx context.Context) {
 		case <-missing:
 			w.checkTopicCreation(ctx)
 		case <-silent:
-			if !w.anyBrokerResponded() && w.sink.display.service == nil { // a service logs the outage
+			if !w.anyBrokerResponded() && !w.sink.display.service.HasLog() { // a service logs the outage
 				w.sink.ledger.errors.printLine(w.sink.startupLog.text(w.sink.to.cluster))
 			}
 		case <-reading:

@@ -65,10 +65,9 @@ type options struct {
 	// inputFlags has the given flags that affect how files become records.
 	inputFlags map[string]string
 
-	service  *service.Service // nil unless the command runs as one
-	observer *observe.Server  // nil unless Observe has an address
-	history  history
-	created  cluster.Creations // topics that the runs have created
+	service *service.Service // nil unless the command runs as one, or Observe has an address
+	history history
+	created cluster.Creations // topics that the runs have created
 }
 
 // runAll connects to the cluster, sends every record, waits for all outcomes and prints the summary. The error carries the

@@ -259,7 +259,7 @@ func (b *bookmarkSink) findResumePosition(ctx context.Context, patience time.Dur
 		case !away:
 			return err
 		}
-		if b.display.service == nil { // a service logs the outage
+		if !b.display.service.HasLog() { // a service logs the outage
 			fmt.Fprintf(b.to.factory.IO.Err, "omnibus: still waiting for the cluster: %v\n", err)
 		}
 	}

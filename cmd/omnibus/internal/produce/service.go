@@ -9,15 +9,12 @@ import (
 
 // startObserving opens --metrics and --live. A command that only a signal ends, or that has a flag for the log, runs as a service.
 func (w *options) startObserving(f *cli.Factory) (stop func(), err error) {
-	if !w.runsUntilSignal() && w.Log == (service.LogFlags{}) {
-		w.observer, err = w.Observe.Listen(f.IO.Err)
-		return w.observer.Close, err
+	if w.runsUntilSignal() || w.Log != (service.LogFlags{}) {
+		w.service, err = service.Start(f, w.Log, w.Observe)
+	} else {
+		w.service, err = service.StartWithoutLog(f, w.Observe)
 	}
-	if w.service, err = service.Start(f, w.Log, w.Observe); err != nil {
-		return nil, err
-	}
-	w.observer = w.service.Server
-	return w.service.Close, nil
+	return w.service.Close, err
 }
 
 // summaryOutput returns the writer for a summary, which is a warning unless the exit code is 0.

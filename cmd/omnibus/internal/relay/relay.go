@@ -163,6 +163,6 @@ func (o *Options) watch(ctx context.Context, s *service.Service, r *sqloutbox.Re
 	s.Watch(func() service.State {
 		rows, rejected, err := backlog()
 		producer := r.Producer()
-		return service.State{Producer: producer, Standby: producer == nil, Backlog: rows, Rejected: rejected, DatabaseErr: err}
+		return service.State{Producer: producer, Standby: producer == nil, Backlog: rows, Rejected: rejected, DatabaseErr: cmp.Or(r.DatabaseErr(), err)}
 	})
 }

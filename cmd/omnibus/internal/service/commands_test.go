@@ -14,7 +14,7 @@ import (
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/clitest"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/service"
+	"github.com/omnibus-kafka/omnibus/internal/health"
 	"github.com/omnibus-kafka/omnibus/internal/sim/pgtest"
 	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
@@ -29,9 +29,14 @@ type running struct {
 }
 
 func run(t *testing.T, level string, args ...string) *running {
+	return runWith(t, map[string]string{"OMNIBUS_LOG_FORMAT": "json", "OMNIBUS_LOG_LEVEL": level}, args...)
+}
+
+func runWith(t *testing.T, env map[string]string, args ...string) *running {
 	r := &running{T: t, address: testutil.FreeAddr(t)}
 	ctx, interrupt := context.WithCancelCause(t.Context())
-	env := map[string]string{"OMNIBUS_LOG_FORMAT": "json", "OMNIBUS_LOG_LEVEL": level, "OMNIBUS_METRICS": r.address, "OMNIBUS_LIVE": r.address}
+	env["OMNIBUS_METRICS"] = r.address
+	env["OMNIBUS_LIVE"] = r.address
 	result := make(chan clitest.Result, 1)
 	go func() { result <- clitest.Command{Env: env}.Run(ctx, t, args...) }()
 	r.stop = sync.OnceValue(func() clitest.Result {
@@ -56,10 +61,10 @@ func (r *running) get(path string) string {
 	return string(body)
 }
 
-func (r *running) awaitHealth(what string, holds func(service.Health) bool) {
+func (r *running) awaitHealth(what string, holds func(health.Report) bool) {
 	r.Helper()
 	testutil.Eventually(r, what, func() bool {
-		var h service.Health
+		var h health.Report
 		return json.Unmarshal([]byte(r.get("/health")), &h) == nil && holds(h)
 	})
 }
@@ -79,11 +84,11 @@ func (r *running) events() (events, messages []string) {
 	return events, messages
 }
 
-func isOK(h service.Health) bool { return h.Status == "ok" && h.Waiting == 0 }
+func isOK(h health.Report) bool { return h.Status == "ok" && h.Waiting == 0 }
 
-func hasTrouble(kind string) func(service.Health) bool {
-	return func(h service.Health) bool {
-		return slices.ContainsFunc(h.Troubles, func(t service.Trouble) bool { return t.Kind == kind })
+func hasTrouble(kind health.Kind) func(health.Report) bool {
+	return func(h health.Report) bool {
+		return slices.ContainsFunc(h.Troubles, func(t health.Trouble) bool { return t.Kind == kind })
 	}
 }
 
@@ -102,7 +107,7 @@ func TestServices_LogAnOutageOnce(t *testing.T) {
 	testutil.Eventually(t, "both lines are sent", func() bool { return len(cluster.Records("t")[0]) == 2 })
 	for _, step := range []struct {
 		do    func()
-		holds func(service.Health) bool
+		holds func(health.Report) bool
 	}{{func() {}, isOK}, {func() { cluster.StopBroker(0) }, hasTrouble("cluster")}, {func() { cluster.StartBroker(0) }, isOK}} {
 		step.do()
 		for _, s := range services {
@@ -128,8 +133,8 @@ func TestFollow_IsDegradedUntilAFileWithBadInputIsCorrected(t *testing.T) {
 
 	save("a=1\nb\n")
 	s := run(t, "", "produce", "t", dir, "--follow", "--resume", "-K", "=", "--brokers="+cluster.Brokers()[0])
-	s.awaitHealth("the file is a trouble", func(h service.Health) bool {
-		return h.Status == "degraded" && hasTrouble("source")(h) && strings.Contains(h.Troubles[0].Error, "app.log")
+	s.awaitHealth("the file is a trouble", func(h health.Report) bool {
+		return h.Status == "degraded" && hasTrouble("file")(h) && strings.HasSuffix(h.Troubles[0].File, "app.log")
 	})
 
 	save("a=1\nb=2\n")
@@ -150,7 +155,7 @@ func TestAgent_CountsRejectionsAndGivesTheCommandsRemedy(t *testing.T) {
 	cluster, address := kafkatest.Start(t, kafkatest.Nodes(1)), testutil.FreeAddr(t)
 	cluster.StopBroker(0) // so that it accepts a missing topic
 	s := run(t, "", "agent", "--dir", t.TempDir(), "--topics=missing", "--listen=127.0.0.1:0", "--http", address, "-b", cluster.Brokers()[0])
-	s.awaitHealth("it has started", func(service.Health) bool { return true })
+	s.awaitHealth("it has started", func(health.Report) bool { return true })
 	for _, topic := range []string{"missing", "forbidden"} {
 		response, err := http.Post("http://"+address+"/topics/"+topic, "text/plain", strings.NewReader("v"))
 		if err != nil {
@@ -170,8 +175,9 @@ func TestAgent_CountsRejectionsAndGivesTheCommandsRemedy(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, series := range []string{
-		`omnibus_agent_rejections_total{status="403"} 1`, `omnibus_service_trouble_seconds{kind="topic",topic="missing"}`,
+		`omnibus_agent_rejections_total{status="403"} 1`, `omnibus_service_trouble_seconds{broker="",file="",kind="topic",topic="missing"}`,
 		`omnibus_service_log_lines_total{level="warn"}`, `omnibus_service_losses_total 0`, `omnibus_service_rejected_records 0`,
+		`omnibus_service_rejected_input_total 1`,
 	} {
 		if name := series[:strings.IndexAny(series, "{ ")]; !strings.Contains(metrics, series) || !strings.Contains(string(alerts), name) {
 			t.Errorf("%s is missing, or has no alert", series)
@@ -193,13 +199,13 @@ func TestRelay_ReportsItsRoleRefusedRowsAndItsDatabaseWithoutThePassword(t *test
 	const password = "s3cret"
 	args := []string{"relay", strings.Replace(server.URL(), "@", ":"+password+"@", 1), "-b", cluster.Brokers()[0]}
 	first := run(t, "debug", args...)
-	first.awaitHealth("it works", func(h service.Health) bool { return h.Role == "active" && h.Rejected == 1 && h.Status == "degraded" })
+	first.awaitHealth("it works", func(h health.Report) bool { return h.Role == "active" && h.Rejected == 1 && h.Status == "degraded" })
 	second := run(t, "debug", args...)
-	second.awaitHealth("it stands by", func(h service.Health) bool { return h.Role == "standby" && h.Rejected == 1 })
+	second.awaitHealth("it stands by", func(h health.Report) bool { return h.Role == "standby" && h.Rejected == 1 })
 	if _, messages := first.events(); !slices.Contains(messages, "relaying") || !slices.Contains(messages, "stopped relaying") {
 		t.Errorf("got %q", messages)
 	}
-	second.awaitHealth("it takes over", func(h service.Health) bool { return h.Role == "active" })
+	second.awaitHealth("it takes over", func(h health.Report) bool { return h.Role == "active" })
 	server.Kill()
 	second.awaitHealth("it fails", hasTrouble("database"))
 	said := second.get("/health")
@@ -208,5 +214,46 @@ func TestRelay_ReportsItsRoleRefusedRowsAndItsDatabaseWithoutThePassword(t *test
 	}
 	if said += first.stop().Err + second.stop().Err; strings.Contains(said, password) || !strings.Contains(args[1], password) {
 		t.Error(said)
+	}
+}
+
+func TestFollow_CountsTheBytesThatItHasYetToRead(t *testing.T) {
+	t.Parallel()
+	cluster := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("t", 1))
+	const size = 1_000_000
+
+	for _, file := range []string{"app.log", "*.log"} { // with a bookmark, and with a journal
+		dir := t.TempDir()
+		if err := os.WriteFile(filepath.Join(dir, "app.log"), []byte(strings.Repeat("123456789\n", size/10)), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		args := []string{"produce", "t", filepath.Join(dir, file), "--follow", "--resume=" + filepath.Join(t.TempDir(), "state"), "-b", cluster.Brokers()[0]}
+
+		slow := run(t, "", append(args, "--rate=50/s")...)
+		slow.awaitHealth("most is behind", func(h health.Report) bool {
+			return h.Status == "ok" && h.BehindUnit == "bytes" && *h.Behind > size*9/10 && *h.Behind <= size
+		})
+		if metrics := slow.get("/metrics"); !strings.Contains(metrics, "\nomnibus_service_behind_bytes ") {
+			t.Error(metrics)
+		}
+		slow.stop()
+
+		run(t, "", args...).awaitHealth("nothing is behind", func(h health.Report) bool { return isOK(h) && h.Behind != nil && *h.Behind == 0 })
+	}
+}
+
+func TestProduce_CountsSkippedLinesAlsoIfItEndsByItself(t *testing.T) {
+	t.Parallel()
+	cluster := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("t", 1))
+	file := filepath.Join(t.TempDir(), "lines")
+	if err := os.WriteFile(file, []byte("private\n"+strings.Repeat("a=1\n", 10_000)), 0o600); err != nil {
+		t.Fatal(err)
+	}
+
+	s := runWith(t, map[string]string{}, "produce", "t", file, "-K", "=", "--on-bad-input=skip", "--rate=10/s", "-b", cluster.Brokers()[0])
+	s.awaitHealth("the line is counted", func(h health.Report) bool { return h.RejectedInput == 1 && hasTrouble("input")(h) })
+	testutil.Eventually(t, "the page has it", func() bool { return strings.Contains(s.get("/state"), `"kind":"input"`) })
+	if served := s.get("/health") + s.get("/state"); strings.Contains(served, "private") {
+		t.Error(served)
 	}
 }

@@ -56,10 +56,11 @@ func readableAttr(_ []string, a slog.Attr) slog.Attr {
 	return a
 }
 
-// attemptMessages are logged for each failed attempt during a Trouble, whose own lines replace them.
+// attemptMessages are logged for each failed attempt during a trouble, whose own lines replace them.
 var attemptMessages = []string{
 	"batch failed", // a final failure is logged for each record, too
 	"broker cannot be reached",
+	"cannot use the database; retrying",
 	"connection lost",
 	"falling back to the bootstrap brokers",
 	"metadata request failed",
@@ -68,6 +69,8 @@ var attemptMessages = []string{
 	"records are waiting for their topic",
 	"retrying batch",
 	"sending restarts, and continues after the last record that Kafka has",
+	"still cannot use the database",
+	"the database works again",
 }
 
 // logHandler decides which lines are written, and counts warnings and errors.
@@ -88,7 +91,7 @@ func (h *logHandler) Enabled(_ context.Context, level slog.Level) bool {
 func (h *logHandler) writes(r slog.Record) bool {
 	level := r.Level
 	for a := range r.Attrs {
-		if a.Key == "trouble" {
+		if a.Key == troubleKey && level == slog.LevelInfo {
 			level = max(level, slog.LevelWarn)
 		}
 	}

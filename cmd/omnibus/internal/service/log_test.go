@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+	"github.com/omnibus-kafka/omnibus/internal/health"
 )
 
 func TestLog_HasEveryMessageWithTimeAndLevel(t *testing.T) {
@@ -63,9 +64,11 @@ func TestLog_HasTheEndOfATroubleIfItHadTheBeginning(t *testing.T) {
 		if _, err := (LogFlags{Level: level}).install(f); err != nil {
 			t.Fatal(err)
 		}
-		log := f.Logger().With("outbox", "shop") // as package sqloutbox logs
-		log.Warn("cannot use the database; retrying", "trouble", kindDatabase, "event", "began")
-		log.Info("the database works again", "trouble", kindDatabase, "event", "ended")
+		log := f.Logger()
+		log.Warn("cannot use the database; retrying", "trouble", "database", "event", "began") // as package sqloutbox logs
+		for _, change := range []health.Change{health.Began, health.Ended} {
+			logEvent(log, health.Event{Trouble: health.Trouble{Subject: health.Subject{Kind: health.Database}}, Change: change})
+		}
 		log.Info("relaying")
 		if strings.Count(out.String(), "\n") != want {
 			t.Errorf("--log-level %s: want %d lines, got\n%s", level, want, &out)
@@ -83,14 +86,15 @@ func TestLog_RejectsUnknownValues(t *testing.T) {
 
 func TestAttemptMessages_AreThoseOfTheLibrary(t *testing.T) {
 	missing := slices.Clone(attemptMessages)
-	err := filepath.WalkDir("../../../../internal", func(path string, _ fs.DirEntry, err error) error {
+	search := func(path string, _ fs.DirEntry, err error) error {
 		if err != nil || filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go") {
 			return err
 		}
 		source, err := os.ReadFile(path)
 		missing = slices.DeleteFunc(missing, func(message string) bool { return strings.Contains(string(source), strconv.Quote(message)) })
 		return err
-	})
+	}
+	err := errors.Join(filepath.WalkDir("../../../../internal", search), filepath.WalkDir("../../../../sqloutbox", search))
 	if err != nil || len(missing) > 0 {
 		t.Errorf("the library does not log %q; error: %v", missing, err)
 	}

@@ -1,61 +1,38 @@
 // Package service has what the commands share that run for months: agent, relay, serve, and produce or copy with --follow. They read their
-// flags from the environment too, log with times and levels, and report their state in one way at /health and in metrics.
+// flags from the environment too, log with times and levels, and report their state in one way.
 //
-// A command calls Start, and then Service.Watch with a function that returns its State. The service looks at that state once a second.
-// A Trouble is a state that makes records wait. It is logged once when it begins and once when it ends, so the lines that the library
-// writes for each attempt in between become debug lines.
+// A command calls Start, and then Service.Watch with a function that returns its State. A health.Monitor looks at that state once a second.
+// Its report feeds the log, /health, the metrics and the live page. A trouble is logged once when it begins and once when it ends, so the
+// lines that the library writes for each attempt in between become debug lines.
 package service
 
 import (
 	"context"
 	"log/slog"
-	"sync"
+	"sync/atomic"
 	"time"
 
-	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/observe"
+	"github.com/omnibus-kafka/omnibus/internal/health"
 )
 
 // closeTimeout limits the wait for a log line, because standard error may be blocked.
 const closeTimeout = time.Second
 
 // State is what a command knows of itself.
-type State struct {
-	// Producer sends the records. It is nil if there is none.
-	Producer *omnibus.Producer
-	// Standby is set while another process does the work.
-	Standby bool
-	// Backlog is the number of records that wait. It is used while there is no Producer.
-	Backlog int64
-	// Behind is the number of offsets that a copy has yet to read. It is nil while that is unknown, and for other services.
-	Behind *int64
-	// Rejected is the number of records that Kafka has rejected after the service had accepted them.
-	Rejected int64
-	// JournalErr is why the journal accepts no records. DatabaseErr is why the database cannot be queried.
-	JournalErr, DatabaseErr error
-	// SourceErr is why the source of a copy cannot be read.
-	SourceErr error
-	// Refusals has the topics whose new records are rejected, each with the cause. It is ignored while there is a JournalErr.
-	Refusals map[string]error
-}
+type State = health.State
 
-// Service is a running service. Close, Watch, OnDataLost and OnFileLost do nothing on a nil Service.
+// Service is a running service. Close, HasLog, Watch, OnDataLost and OnFileLost do nothing on a nil Service.
 type Service struct {
 	// Server serves --metrics and --live. It is nil without them.
 	*observe.Server
 
-	log   *logHandler
-	stop  context.CancelFunc
-	ended chan struct{}
-
-	mu struct {
-		sync.Mutex
-		state    func() State
-		troubles []Trouble // replaced, never changed
-		losses   []Loss    // the latest ones
-		lost     int64
-	}
+	log     *logHandler // nil after StartWithoutLog
+	monitor health.Monitor
+	state   atomic.Pointer[func() State] // nil before Watch
+	stop    context.CancelFunc
+	ended   chan struct{}
 }
 
 // Start turns the factory's standard error into a log, and opens the addresses. The error is that of a flag. The service must be closed.
@@ -64,14 +41,29 @@ func Start(f *cli.Factory, log LogFlags, addresses observe.Flags) (*Service, err
 	if err != nil {
 		return nil, err
 	}
-	server, err := addresses.Listen(f.IO.Notes())
-	if err != nil {
+	return start(f, handler, addresses)
+}
+
+// StartWithoutLog is Start for a command that ends by itself, and keeps its standard error. It returns nil if there are no addresses.
+func StartWithoutLog(f *cli.Factory, addresses observe.Flags) (*Service, error) {
+	if addresses.IsEmpty() {
+		return nil, nil
+	}
+	return start(f, nil, addresses)
+}
+
+func start(f *cli.Factory, log *logHandler, addresses observe.Flags) (_ *Service, err error) {
+	s := &Service{log: log, ended: make(chan struct{})}
+	s.monitor.State = s.currentState
+	s.monitor.Rewrite = addresses.ErrorRewriter()
+
+	if s.Server, err = addresses.Listen(f.IO.Notes(), s.monitor.Report); err != nil {
 		return nil, err
 	}
-	ctx, stop := context.WithCancel(context.Background())
-	s := &Service{Server: server, log: handler, stop: stop, ended: make(chan struct{})}
-	s.mu.state = func() State { return State{} }
 	s.Register(collector{s})
+
+	ctx, stop := context.WithCancel(context.Background())
+	s.stop = stop
 	go func() {
 		defer f.Recover()
 		defer close(s.ended)
@@ -80,27 +72,31 @@ func Start(f *cli.Factory, log LogFlags, addresses observe.Flags) (*Service, err
 	return s, nil
 }
 
+// HasLog reports whether troubles are logged.
+func (s *Service) HasLog() bool { return s != nil && s.log != nil }
+
 // Watch sets the source of the state, and starts to serve /health. state is called from several goroutines, and must not block.
 func (s *Service) Watch(state func() State) {
-	if s == nil {
-		return
+	if s != nil {
+		s.state.Store(&state)
+		s.SetHealth(s)
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.mu.state = state
-	s.SetHealth(s)
 }
 
-func (s *Service) state() State {
-	s.mu.Lock()
-	state := s.mu.state
-	s.mu.Unlock()
-	return state()
+func (s *Service) currentState() State {
+	if state := s.state.Load(); state != nil {
+		return (*state)()
+	}
+	return State{}
 }
 
 func (s *Service) watchLoop(ctx context.Context) {
-	w := &watcher{log: slog.New(s.log), open: make(map[troubleKey]*openTrouble)}
-	ticker := time.NewTicker(watchInterval)
+	log := slog.New(slog.DiscardHandler)
+	if s.HasLog() {
+		log = slog.New(s.log)
+	}
+
+	ticker := time.NewTicker(health.CheckInterval)
 	defer ticker.Stop()
 	for {
 		select {
@@ -108,14 +104,9 @@ func (s *Service) watchLoop(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		found, known := w.find(ctx, s.state())
-		if ctx.Err() != nil {
-			return
+		for _, event := range s.monitor.Check(ctx) {
+			logEvent(log, event)
 		}
-		w.update(found, known)
-		s.mu.Lock()
-		s.mu.troubles = w.lasting()
-		s.mu.Unlock()
 	}
 }
 

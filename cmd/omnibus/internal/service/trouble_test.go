@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -23,6 +25,7 @@ import (
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/observe"
+	"github.com/omnibus-kafka/omnibus/internal/health"
 	"github.com/omnibus-kafka/omnibus/journal"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
@@ -111,7 +114,7 @@ func (r *rig) wantLog(want ...string) []logLine {
 	return lines
 }
 
-func (r *rig) wantHealth(code int, status string, troubles ...string) (h Health) {
+func (r *rig) wantHealth(code int, status health.Status, troubles ...string) (h health.Report) {
 	r.Helper()
 	w := httptest.NewRecorder()
 	r.service.ServeHTTP(w, nil)
@@ -120,7 +123,7 @@ func (r *rig) wantHealth(code int, status string, troubles ...string) (h Health)
 	}
 	var got []string
 	for _, t := range h.Troubles {
-		got = append(got, strings.TrimSpace(t.Kind+" "+t.Topic))
+		got = append(got, strings.TrimSpace(string(t.Kind)+" "+t.Name()))
 	}
 	if w.Code != code || h.Status != status || !slices.Equal(got, troubles) {
 		r.Fatalf("got %d %s, want %d, %s and %q", w.Code, w.Body, code, status, troubles)
@@ -136,17 +139,16 @@ func TestOutage_HasOneLineAtItsBeginningAndOneAtItsEnd(t *testing.T) {
 				r.cluster.StopBroker(0)
 				r.send(topics...)
 				time.Sleep(10 * time.Minute)
-				if since := r.wantLog("WARN cluster began")[0].Since; since.Sub(began).Abs() > watchInterval {
+				if since := r.wantLog("WARN cluster began")[0].Since; since.Sub(began).Abs() > health.CheckInterval {
 					r.Errorf("it began at %v, not at %v", began, since)
 				}
-				troubles := []string{"cluster", "topic a", "topic b"}
-				if h := r.wantHealth(http.StatusOK, "degraded", troubles[:1+len(topics)]...); h.Waiting != int64(len(topics)) {
+				if h := r.wantHealth(http.StatusOK, "degraded", "cluster"); h.Waiting != int64(len(topics)) {
 					r.Errorf("%d records wait", h.Waiting)
 				}
 				ended := time.Now()
 				r.cluster.StartBroker(0)
 				time.Sleep(time.Minute)
-				if at := r.wantLog("INFO cluster ended")[0].Time; at.Sub(ended) > settleTime {
+				if at := r.wantLog("INFO cluster ended")[0].Time; at.Sub(ended) > health.SettleTime {
 					r.Errorf("it ended at %v, not at %v", ended, at)
 				}
 				r.wantHealth(http.StatusOK, "ok")
@@ -157,9 +159,9 @@ func TestOutage_HasOneLineAtItsBeginningAndOneAtItsEnd(t *testing.T) {
 
 func TestOutage_IsFoundIfItBeginsJustAfterAResponse(t *testing.T) {
 	inBubble(t, "", func(r *rig) {
-		time.Sleep(watchInterval / 2)
+		time.Sleep(health.CheckInterval / 2)
 		r.send("a")
-		time.Sleep(watchInterval / 4)
+		time.Sleep(health.CheckInterval / 4)
 		r.cluster.StopBroker(0)
 		time.Sleep(10 * time.Second)
 		r.wantLog("WARN cluster began")
@@ -272,7 +274,7 @@ func TestHealth_FailsWhileTheJournalOrTheDatabaseDoes(t *testing.T) {
 		r.state.Store(&State{Producer: r.producer, Rejected: 1})
 		time.Sleep(time.Minute)
 		r.wantHealth(http.StatusOK, "degraded")
-		r.wantLog("WARN journal began", "INFO journal ended")
+		r.wantLog("WARN database began", "WARN journal began", "INFO database ended", "INFO journal ended")
 	})
 }
 
@@ -283,8 +285,70 @@ func TestHealth_KeepsTheLatestLosses(t *testing.T) {
 		}
 		r.service.OnDataLost(omnibus.DataLoss{Topic: "a", FromOffset: 3, ToOffset: 5})
 		h := r.wantHealth(http.StatusOK, "degraded")
-		if h.Lost != 251 || len(h.Losses) != lossesMax || h.Losses[lossesMax-2].From != 249 || h.Losses[lossesMax-1].ToOffset != 5 {
+		if h.Lost != 251 || len(h.Losses) != health.LossesMax || h.Losses[health.LossesMax-2].From != 249 || h.Losses[health.LossesMax-1].ToOffset != 5 {
 			r.Errorf("%+v", h)
 		}
 	})
+}
+
+func TestRejectedInput_IsATroubleForAWhileAndStaysCounted(t *testing.T) {
+	inBubble(t, "", func(r *rig) {
+		r.state.Store(&State{Producer: r.producer, RejectedInput: 2})
+		time.Sleep(10 * time.Second)
+		r.wantHealth(http.StatusOK, "degraded", "input")
+
+		time.Sleep(time.Minute)
+		r.wantLog("WARN input began", "INFO input ended")
+		if h := r.wantHealth(http.StatusOK, "ok"); h.RejectedInput != 2 {
+			r.Errorf("%+v", h)
+		}
+	})
+}
+
+func TestABrokerThatHangs_IsOneTroubleOverItsTimeouts(t *testing.T) {
+	inBubble(t, "", func(r *rig) {
+		fault := r.cluster.Swallow(kafkatest.Produce, kafkatest.Always)
+		r.send("a")
+		time.Sleep(10 * time.Minute)
+		r.wantLog("WARN broker began")
+		r.wantHealth(http.StatusOK, "degraded", "broker 0")
+
+		fault.Remove()
+		time.Sleep(2 * time.Minute)
+		r.wantLog("INFO broker ended")
+	})
+}
+
+func TestAHealthyHour_HasNoTrouble(t *testing.T) {
+	for _, latency := range []time.Duration{time.Millisecond, 4 * time.Second} {
+		inBubble(t, "", func(r *rig) {
+			r.cluster.Delay(latency, kafkatest.Produce, kafkatest.Always)
+			for i := range 720 {
+				if i%120 < 20 { // between these, connections and sequences grow idle
+					r.send("a", "b")
+				}
+				time.Sleep(5 * time.Second)
+				r.wantHealth(http.StatusOK, "ok")
+			}
+			r.wantLog()
+		})
+	}
+}
+
+func TestEachKind_HasItsLinesAndItsPlaceInTheManual(t *testing.T) {
+	manual, err := os.ReadFile("../../../../docs/services.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	alerts, err := os.ReadFile("../../../../docs/monitoring/omnibus-alerts.yml")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for _, kind := range health.Kinds {
+		hasAlert := regexp.MustCompile(`trouble_seconds\{kind=~?"([a-z]+\|)*` + string(kind) + `\b`).Match(alerts)
+		if messages[kind].ended == "" || !strings.Contains(string(manual), "| `"+string(kind)+"` |") || !hasAlert {
+			t.Errorf("%s lacks its lines, its row or its alert", kind)
+		}
+	}
 }

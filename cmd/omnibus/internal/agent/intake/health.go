@@ -3,6 +3,7 @@ package intake
 import (
 	"errors"
 	"maps"
+	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -30,9 +31,8 @@ const failureLifetime = 30 * time.Second
 
 // recordFailure records an error of the journal, and returns its rejection.
 func (s *Store) recordFailure(err error) error {
-	err = NoSpace.Errorf("%s", replaceFieldsWithFlags(err.Error()))
 	s.failure.Store(&journalFailure{err, time.Now(), s.journal.source.Log().Bytes()})
-	return err
+	return NoSpace.Errorf("%s", replaceFieldsWithFlags(err.Error()))
 }
 
 // replaceFieldsWithFlags returns a text of the library with the command's names in place of Go fields.
@@ -51,9 +51,8 @@ func (s *Store) recordFull(topic string, full *journalsource.FullError) error {
 		topic = forwarder.AllTopics
 	}
 
-	err := TopicBlocked.Errorf("%s", replaceFieldsWithFlags(full.Error()))
-	s.fullTopics.Store(topic, &journalFailure{err, time.Now(), s.journal.source.Log().Bytes()})
-	return err
+	s.fullTopics.Store(topic, &journalFailure{full, time.Now(), s.journal.source.Log().Bytes()})
+	return TopicBlocked.Errorf("%s", replaceFieldsWithFlags(full.Error()))
 }
 
 // Refusals returns the topics whose records are rejected for the time being, each with the cause.
@@ -73,6 +72,7 @@ func (s *Store) journalRefusals() map[string]error {
 		}
 	}
 
+	maps.Copy(refusals, s.journal.source.FullTopics())
 	maps.Copy(refusals, s.journal.source.Refusals())
 	return refusals
 }
@@ -110,11 +110,18 @@ func newRejectionCounter() *prometheus.CounterVec {
 
 // CountRejection counts an HTTP request or a Kafka batch that was rejected with err.
 func (s *Store) CountRejection(err error) {
-	s.Rejections.WithLabelValues(strconv.Itoa(ReasonOf(err).Status)).Inc()
+	status := ReasonOf(err).Status
+	s.Rejections.WithLabelValues(strconv.Itoa(status)).Inc()
+	if status < http.StatusInternalServerError {
+		s.badInput.Add(1)
+	}
 	if errors.Is(err, errBusy) {
 		s.failure.Store(&journalFailure{err: err, at: time.Now()})
 	}
 }
+
+// RejectedInput returns the number of HTTP requests and Kafka batches that were rejected for a fault of their own.
+func (s *Store) RejectedInput() int64 { return s.badInput.Load() }
 
 // WarnAtLeastOnce logs, once for each client, that its repeated requests cannot be recognized.
 func (s *Store) WarnAtLeastOnce(client, remedy string) {

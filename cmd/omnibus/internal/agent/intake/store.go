@@ -34,6 +34,7 @@ type Store struct {
 	failure    atomic.Pointer[journalFailure]
 	fullTopics sync.Map // the last *journalFailure of each topic that has found no room
 	warned     clientSet
+	badInput   atomic.Int64 // see RejectedInput
 
 	mu     sync.Mutex
 	active map[string]*dedupEntry

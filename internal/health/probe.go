@@ -1,0 +1,54 @@
+package health
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/broker"
+)
+
+const (
+	// pingTimeout is how long all brokers must be silent for an outage.
+	pingTimeout = 5 * time.Second
+	// loginPause is the pause after a rejected login, so that the account is not locked.
+	loginPause = time.Minute
+)
+
+// probe finds outages. It sends requests only after a sign of one, so an idle producer stays silent. The zero value is ready, and
+// is for one goroutine.
+type probe struct {
+	failures            int64     // closed connections and failed metadata requests at the last check
+	signAt              time.Time // when that number last changed; only a later response clears the cluster
+	err                 error     // of the last ping
+	downSince, failedAt time.Time
+}
+
+// check returns why no broker responds, or nil. stats are the current ones of p. It may block for some seconds.
+func (c *probe) check(ctx context.Context, p *omnibus.Producer, stats *omnibus.Stats) error {
+	if n := stats.ConnectionsClosed + stats.MetadataFailures; n != c.failures {
+		c.failures, c.signAt = n, time.Now()
+	}
+	if stats.LastAnswer.After(c.failedAt) {
+		c.err = nil
+	}
+	suspected := c.err != nil || !stats.LastAnswer.After(c.signAt) || stats.Pending > 0 || len(stats.TopicWaits) > 0
+	if !suspected || broker.IsPermanent(c.err) && time.Since(c.failedAt) < loginPause {
+		return c.err
+	}
+	began := time.Now()
+	ctx, cancel := context.WithTimeout(ctx, pingTimeout)
+	defer cancel()
+	switch err := p.Ping(ctx); {
+	case errors.Is(err, omnibus.ErrClosed): // says nothing about the cluster
+	case err == nil || p.Stats().LastAnswer.After(began):
+		c.err = nil
+	default:
+		if c.err == nil {
+			c.downSince = began
+		}
+		c.err, c.failedAt = err, time.Now()
+	}
+	return c.err
+}
