@@ -69,7 +69,8 @@ func (f *finder) find(ctx context.Context, state *State) conditions {
 	f.findInState(found, state)
 
 	if state.Producer == nil {
-		f.cluster = probe{}
+		f.cluster = probe{downSince: time.Now()}
+		found.add(Subject{Kind: Cluster}, state.ClusterErr)
 		return found
 	}
 	stats := state.Producer.Stats()

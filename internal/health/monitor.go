@@ -123,7 +123,7 @@ func (c *openCondition) isOver(now time.Time) bool {
 func (c *openCondition) lastEvent(state *State) Event {
 	e := Event{Trouble: c.Trouble, Change: Ended, Lasted: (c.seenAt.Sub(c.Since) + CheckInterval).Round(time.Second)}
 	needsProducer := c.Kind == Cluster || c.Kind == Doubt || c.Kind.isAboutKafka()
-	if needsProducer && state.Producer == nil {
+	if needsProducer && state.Standby {
 		e.Change = Unknown
 	}
 	return e

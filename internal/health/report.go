@@ -26,6 +26,8 @@ type State struct {
 	JournalErr, DatabaseErr error
 	// Refusals has the topics whose new records are rejected, each with the cause. It is ignored while there is a JournalErr.
 	Refusals map[string]error
+	// ClusterErr is why the cluster cannot be used. It counts while there is no Producer.
+	ClusterErr error
 	// SourceErr is why a source cannot be read. RegistryErr is why a schema registry cannot be used.
 	SourceErr, RegistryErr error
 	// UnsentFiles has the files and folders that cannot be read to their ends, sorted.

@@ -63,7 +63,7 @@ type Change string
 const (
 	Began Change = "began"
 	Ended Change = "ended"
-	// Unknown means that there is no producer any more, which could see the end.
+	// Unknown means that the service stands by now, and cannot see the end.
 	Unknown Change = "unknown"
 )
 

@@ -75,7 +75,7 @@ func (t *topicSource) openJob(ctx context.Context) (err error) {
 	}
 
 	t.display.watchSource(func() service.State {
-		return service.State{SourceErr: t.job.Trouble(), Behind: t.job.Behind(), BehindUnit: health.Records}
+		return service.State{SourceErr: t.job.Trouble(), ClusterErr: t.job.TargetTrouble(), Behind: t.job.Behind(), BehindUnit: health.Records}
 	})
 	return t.job.Describe(ctx)
 }

@@ -111,10 +111,8 @@ func (j *Job) Failures() (list []Failure) {
 
 // Trouble returns why some of the source is not read at the moment, or nil.
 func (j *Job) Trouble() error {
-	troubles := j.from.Troubles()
-	if len(troubles) > 0 {
-		oldest := slices.MinFunc(troubles, func(a, b fetch.Trouble) int { return a.Since.Compare(b.Since) })
-		return j.config.Source.explain("source", oldest.Topic, oldest.Err)
+	if err := oldestTrouble(j.from, &j.config.Source, "source"); err != nil {
+		return err
 	}
 
 	var texts []string
@@ -125,6 +123,18 @@ func (j *Job) Trouble() error {
 		return nil
 	}
 	return errors.New(strings.Join(texts, "; "))
+}
+
+// TargetTrouble returns why the copy's own requests to the target fail at the moment, or nil.
+func (j *Job) TargetTrouble() error { return oldestTrouble(j.to, &j.config.Target, "target") }
+
+func oldestTrouble(cluster *fetch.Cluster, side *Side, role string) error {
+	troubles := cluster.Troubles()
+	if len(troubles) == 0 {
+		return nil
+	}
+	oldest := slices.MinFunc(troubles, func(a, b fetch.Trouble) int { return a.Since.Compare(b.Since) })
+	return side.explain(role, oldest.Topic, oldest.Err)
 }
 
 // Progress returns the offsets that this run has passed, and all that it knows of.
