@@ -2,7 +2,6 @@ package health
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"strconv"
@@ -122,7 +121,7 @@ func (f *finder) findInSnapshot(found conditions, snapshot *omnibus.Snapshot, br
 	for _, p := range snapshot.Partitions {
 		switch {
 		case failures[p.Leader] != nil:
-			found.add(Subject{Kind: Broker, Broker: json.Number(strconv.Itoa(int(p.Leader)))}, failures[p.Leader])
+			found.add(Subject{Kind: Broker, Broker: strconv.Itoa(int(p.Leader))}, failures[p.Leader])
 		case p.Err != nil:
 			found.add(Subject{Kind: Topic, Topic: p.Topic}, p.Err)
 		case p.Age >= CheckInterval: // a busy topic always has some partition in a short wait

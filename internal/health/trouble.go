@@ -2,7 +2,6 @@ package health
 
 import (
 	"cmp"
-	"encoding/json"
 	"slices"
 	"time"
 )
@@ -33,14 +32,14 @@ func (k Kind) isAboutKafka() bool { return k == Broker || k == Topic || k == Sen
 
 // Subject identifies a trouble. At most one field beside Kind is set.
 type Subject struct {
-	Kind   Kind        `json:"kind"`
-	Topic  string      `json:"topic,omitempty"`
-	File   string      `json:"file,omitempty"`
-	Broker json.Number `json:"broker,omitempty"`
+	Kind   Kind   `json:"kind"`
+	Topic  string `json:"topic,omitempty"`
+	File   string `json:"file,omitempty"`
+	Broker string `json:"broker,omitempty"`
 }
 
 // Name returns the topic, the file or the broker's id, or "" if the trouble has none.
-func (s Subject) Name() string { return cmp.Or(s.Topic, s.File, s.Broker.String()) }
+func (s Subject) Name() string { return cmp.Or(s.Topic, s.File, s.Broker) }
 
 func compareSubjects(a, b Subject) int {
 	return cmp.Or(slices.Index(Kinds, a.Kind)-slices.Index(Kinds, b.Kind), cmp.Compare(a.Name(), b.Name()))

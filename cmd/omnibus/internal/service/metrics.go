@@ -45,7 +45,7 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	report := c.monitor.Report()
 	for _, t := range report.Troubles {
 		age := time.Since(t.Since).Seconds()
-		out <- prometheus.MustNewConstMetric(troubleMetric, prometheus.GaugeValue, age, string(t.Kind), toLabel(t.Topic), toLabel(t.File), t.Broker.String())
+		out <- prometheus.MustNewConstMetric(troubleMetric, prometheus.GaugeValue, age, string(t.Kind), toLabel(t.Topic), toLabel(t.File), t.Broker)
 	}
 	if report.Behind != nil {
 		out <- prometheus.MustNewConstMetric(behindMetrics[report.BehindUnit], prometheus.GaugeValue, float64(*report.Behind))

@@ -33,7 +33,7 @@ func logEvent(log *slog.Logger, e health.Event) {
 	case e.File != "":
 		attrs = append(attrs, "file", e.File)
 	case e.Broker != "":
-		attrs = append(attrs, "broker", e.Broker.String())
+		attrs = append(attrs, "broker", e.Broker)
 	}
 	attrs = append(attrs, "since", e.Since)
 
