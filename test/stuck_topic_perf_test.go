@@ -31,7 +31,8 @@ const (
 // A sendFunc sends a record. It waits for the confirmation if wait is set.
 type sendFunc func(topic string, value []byte, wait bool) error
 
-func libraryWith(t *testing.T, brokers []string, j omnibus.Journal) sendFunc {
+// libraryWith opens a producer. With mayBlock, a record whose confirmation is awaited may also wait for room.
+func libraryWith(t *testing.T, brokers []string, j omnibus.Journal, mayBlock bool) sendFunc {
 	p, err := omnibus.Open(t.Context(), omnibus.Config{
 		Brokers: brokers, Journal: j, DisableTopicCreation: true, CloseTimeout: time.Second, Logger: slog.New(slog.DiscardHandler),
 	})
@@ -41,7 +42,12 @@ func libraryWith(t *testing.T, brokers []string, j omnibus.Journal) sendFunc {
 	t.Cleanup(func() { p.Close() })
 
 	return func(topic string, value []byte, wait bool) error {
-		d, err := p.TryEnqueue(t.Context(), omnibus.Record{Topic: topic, Value: value})
+		enqueue := p.TryEnqueue
+		if wait && mayBlock {
+			enqueue = p.Enqueue
+		}
+
+		d, err := enqueue(t.Context(), omnibus.Record{Topic: topic, Value: value})
 		if err == nil && wait {
 			_, err = d.Wait(patient(t))
 		}
@@ -78,6 +84,17 @@ func agentOn(t *testing.T, brokers []string) sendFunc {
 			return fmt.Errorf("status %d: %s", response.StatusCode, text)
 		}
 		return err
+	}
+}
+
+// openers returns the ways to send, by name.
+func openers(brokers []string, mayBlock bool) map[string]func(t *testing.T) sendFunc {
+	return map[string]func(t *testing.T) sendFunc{
+		"memory": func(t *testing.T) sendFunc { return libraryWith(t, brokers, nil, mayBlock) },
+		"journal": func(t *testing.T) sendFunc {
+			return libraryWith(t, brokers, &journal.Journal{Dir: t.TempDir(), BytesMax: stuckJournalBytes}, mayBlock)
+		},
+		"agent": func(t *testing.T) sendFunc { return agentOn(t, brokers) },
 	}
 }
 
@@ -132,20 +149,13 @@ func TestPerfAStuckTopicLeavesAHealthyOneItsLatency(t *testing.T) {
 	kafka.CreateTopic("short", 3, map[string]string{"min.insync.replicas": "3"})
 	brokers := kafka.Brokers()[:2]
 
-	open := map[string]func(t *testing.T) sendFunc{
-		"memory": func(t *testing.T) sendFunc { return libraryWith(t, brokers, nil) },
-		"journal": func(t *testing.T) sendFunc {
-			return libraryWith(t, brokers, &journal.Journal{Dir: t.TempDir(), BytesMax: stuckJournalBytes})
-		},
-		"agent": func(t *testing.T) sendFunc { return agentOn(t, brokers) },
-	}
 	for _, trouble := range []string{"missing", "recreated", "short"} {
 		if trouble == "short" {
 			kafka.Nodes()[2].Stop()
 		}
 		for _, mode := range []string{"memory", "journal", "agent"} {
 			t.Run(trouble+" in "+mode, func(t *testing.T) {
-				send, stuck := open[mode](t), trouble
+				send, stuck := openers(brokers, false)[mode](t), trouble
 				steadyP99(t, send, "healthy") // warms the brokers up
 				usual := steadyP99(t, send, "healthy")
 
@@ -172,5 +182,55 @@ func TestPerfAStuckTopicLeavesAHealthyOneItsLatency(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+// fill sends ever smaller records to a topic, each size until it is rejected again after a pause. A journal's disk may only be behind.
+func fill(send sendFunc, topic string) {
+	for _, size := range []int{500_000, 20_000, 1000} {
+		value := make([]byte, size)
+		for rejections := 0; rejections < 2; {
+			if send(topic, value, false) == nil {
+				rejections = 0
+				continue
+			}
+			rejections++
+			time.Sleep(30 * time.Millisecond)
+		}
+	}
+}
+
+// The stuck topics take their parts one after the other, which leaves the least.
+func TestPerfFiftyStuckTopicsRejectNoRecordOfAHealthyOne(t *testing.T) {
+	kafka := kafkatest.StartKafka(t, 3, kafkatest.Property("offsets.topic.replication.factor", "1"))
+	kafka.CreateTopic("healthy", 3, map[string]string{"min.insync.replicas": "1"})
+	var stuck []string
+	for n := range 50 {
+		stuck = append(stuck, fmt.Sprint("short-", n))
+		kafka.CreateTopic(stuck[n], 1, map[string]string{"min.insync.replicas": "3"})
+	}
+	kafka.Nodes()[2].Stop()
+	brokers := kafka.Brokers()[:2]
+
+	for _, mode := range []string{"memory", "journal", "agent"} {
+		t.Run(mode, func(t *testing.T) {
+			send := openers(brokers, true)[mode](t)
+			for _, topic := range stuck {
+				if err := send(topic, nil, false); err != nil {
+					t.Fatal(err)
+				}
+			}
+			usual := steadyP99(t, send, "healthy")
+
+			for _, topic := range stuck {
+				fill(send, topic)
+			}
+			beside := steadyP99(t, send, "healthy")
+			rejection := send(stuck[len(stuck)-1], make([]byte, 20_000), false)
+			if rejection == nil {
+				t.Error("the last stuck topic still has room")
+			}
+			t.Logf("p99 %v, and beside the stuck topics %v; their rejection: %v", usual, beside, rejection)
+		})
 	}
 }

@@ -102,9 +102,9 @@ func (f *finder) findInState(found conditions, state *State) {
 	}
 
 	if state.RejectedInput > f.rejectedInput {
-		f.rejectedInput = state.RejectedInput
 		f.rejectedAt = time.Now()
 	}
+	f.rejectedInput = state.RejectedInput // it begins at 0 again if a command restarts its run
 	if time.Since(f.rejectedAt) < inputTroubleTime {
 		found.add(Subject{Kind: Input}, errRejectedInput)
 	}
