@@ -32,6 +32,9 @@ tests:
       - {series: 'omnibus_service_trouble_seconds{job="agent",instance="x",kind="doubt",topic="t"}', values: '30x10'}
       - {series: 'omnibus_service_trouble_seconds{job="agent",instance="y",kind="doubt",topic="t"}', values: '90x10'}
       - {series: 'omnibus_service_rejected_records{job="agent",instance="x"}', values: '2x10'}
+      - {series: 'omnibus_service_behind_records{job="copy",instance="x"}', values: '500x10'}
+      - {series: 'omnibus_service_behind_bytes{job="logs",instance="x"}', values: '600x10'}
+      - {series: 'omnibus_service_rejected_input_total{job="logs",instance="x"}', values: '3x10'}
       - {series: 'omnibus_service_losses_total{job="agent",instance="x"}', values: '1x10'}
       - {series: 'omnibus_service_log_lines_total{job="agent",instance="x",level="warn"}', values: '0+60x10'}
       - {series: 'omnibus_service_log_lines_total{job="agent",instance="y",level="warn"}', values: '0+120x10'}
@@ -45,6 +48,15 @@ tests:
       - expr: '[Rejected records that services keep]'
         eval_time: 10m
         exp_samples: [{labels: 'omnibus_service_rejected_records{job="agent",instance="x"}', value: 2}]
+      - expr: '[Records that copies have yet to read]'
+        eval_time: 10m
+        exp_samples: [{labels: 'omnibus_service_behind_records{job="copy",instance="x"}', value: 500}]
+      - expr: '[Bytes of followed files yet to read]'
+        eval_time: 10m
+        exp_samples: [{labels: 'omnibus_service_behind_bytes{job="logs",instance="x"}', value: 600}]
+      - expr: '[Input that services reject]'
+        eval_time: 10m
+        exp_samples: [{labels: 'omnibus_service_rejected_input_total{job="logs",instance="x"}', value: 3}]
       - expr: '[Losses of services]'
         eval_time: 10m
         exp_samples: [{labels: 'omnibus_service_losses_total{job="agent",instance="x"}', value: 1}]
