@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -119,13 +120,14 @@ func (f *finder) findInSnapshot(found conditions, snapshot *omnibus.Snapshot, br
 	f.brokers = brokers
 
 	for _, p := range snapshot.Partitions {
-		switch {
-		case failures[p.Leader] != nil:
-			found.add(Subject{Kind: Broker, Broker: strconv.Itoa(int(p.Leader))}, failures[p.Leader])
-		case p.Err != nil:
-			found.add(Subject{Kind: Topic, Topic: p.Topic}, p.Err)
-		case p.Age >= CheckInterval: // a busy topic always has some partition in a short wait
-			found.add(Subject{Kind: Topic, Topic: p.Topic}, waitErrors[p.Wait])
+		if p.Age < CheckInterval { // a busy topic always has some partition in a short wait or a retry
+			continue
+		}
+
+		if err := failures[p.Leader]; err != nil {
+			found.add(Subject{Kind: Broker, Broker: strconv.Itoa(int(p.Leader))}, err)
+		} else {
+			found.add(Subject{Kind: Topic, Topic: p.Topic}, cmp.Or(p.Err, waitErrors[p.Wait]))
 		}
 	}
 }

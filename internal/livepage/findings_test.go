@@ -141,6 +141,20 @@ func TestFailuresAreToldAsTheyHappen(t *testing.T) {
 	})
 }
 
+func TestRetriesOfRecordsThatGetThroughAreNoTrouble(t *testing.T) {
+	inBubble(t, 1, omnibus.Config{}, func(r *rig) {
+		for range 20 {
+			r.cluster.Fail(kafkatest.Produce, 19, 2) // NOT_ENOUGH_REPLICAS
+			r.enqueue(0, 1)
+			time.Sleep(50 * time.Millisecond)
+			if h := get[pageState](r, "state").Health; h.Status != health.OK {
+				r.Errorf("got %+v", h)
+			}
+			time.Sleep(time.Second)
+		}
+	})
+}
+
 func TestAClosedProducerIsSaidToBe(t *testing.T) {
 	inBubble(t, 1, omnibus.Config{}, func(r *rig) {
 		get[pageState](r, "state")
