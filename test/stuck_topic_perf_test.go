@@ -23,9 +23,10 @@ import (
 )
 
 const (
-	stuckJournalBytes = 64 << 20
-	healthyRate       = 1000 // records a second
-	healthySeconds    = 6
+	stuckJournalBytes   = 64 << 20
+	defaultJournalBytes = 1 << 30
+	healthyRate         = 1000 // records a second
+	healthySeconds      = 6
 )
 
 // A sendFunc sends a record. It waits for the confirmation if wait is set.
@@ -55,8 +56,8 @@ func libraryWith(t *testing.T, brokers []string, j omnibus.Journal, mayBlock boo
 	}
 }
 
-func agentOn(t *testing.T, brokers []string) sendFunc {
-	agent := exec.CommandContext(t.Context(), buildCommand(t), "agent", "--dir", t.TempDir(), "--topics", "*", "--bytes-max", fmt.Sprint(stuckJournalBytes),
+func agentOn(t *testing.T, brokers []string, journalBytes int64) sendFunc {
+	agent := exec.CommandContext(t.Context(), buildCommand(t), "agent", "--dir", t.TempDir(), "--topics", "*", "--bytes-max", fmt.Sprint(journalBytes),
 		"--listen", "127.0.0.1:0", "--http", "127.0.0.1:0", "--brokers", strings.Join(brokers, ","))
 	out, err := agent.StdoutPipe()
 	if err == nil {
@@ -88,13 +89,13 @@ func agentOn(t *testing.T, brokers []string) sendFunc {
 }
 
 // openers returns the ways to send, by name.
-func openers(brokers []string, mayBlock bool) map[string]func(t *testing.T) sendFunc {
+func openers(brokers []string, journalBytes int64, mayBlock bool) map[string]func(t *testing.T) sendFunc {
 	return map[string]func(t *testing.T) sendFunc{
 		"memory": func(t *testing.T) sendFunc { return libraryWith(t, brokers, nil, mayBlock) },
 		"journal": func(t *testing.T) sendFunc {
-			return libraryWith(t, brokers, &journal.Journal{Dir: t.TempDir(), BytesMax: stuckJournalBytes}, mayBlock)
+			return libraryWith(t, brokers, &journal.Journal{Dir: t.TempDir(), BytesMax: journalBytes}, mayBlock)
 		},
-		"agent": func(t *testing.T) sendFunc { return agentOn(t, brokers) },
+		"agent": func(t *testing.T) sendFunc { return agentOn(t, brokers, journalBytes) },
 	}
 }
 
@@ -155,7 +156,7 @@ func TestPerfAStuckTopicLeavesAHealthyOneItsLatency(t *testing.T) {
 		}
 		for _, mode := range []string{"memory", "journal", "agent"} {
 			t.Run(trouble+" in "+mode, func(t *testing.T) {
-				send, stuck := openers(brokers, false)[mode](t), trouble
+				send, stuck := openers(brokers, stuckJournalBytes, false)[mode](t), trouble
 				steadyP99(t, send, "healthy") // warms the brokers up
 				usual := steadyP99(t, send, "healthy")
 
@@ -214,7 +215,7 @@ func TestPerfFiftyStuckTopicsRejectNoRecordOfAHealthyOne(t *testing.T) {
 
 	for _, mode := range []string{"memory", "journal", "agent"} {
 		t.Run(mode, func(t *testing.T) {
-			send := openers(brokers, true)[mode](t)
+			send := openers(brokers, defaultJournalBytes, true)[mode](t)
 			for _, topic := range stuck {
 				if err := send(topic, nil, false); err != nil {
 					t.Fatal(err)
