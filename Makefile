@@ -7,7 +7,7 @@
 # make perf       the tests that measure time, CPU or memory, on a machine that does nothing else
 # make check      another name of make test
 # make fuzz    each fuzz test of all modules for FUZZTIME, two minutes if it is not set
-# make bench   what this producer and others cost, into docs/benchmarks.md and docs/bench.svg: about 90 minutes on a machine
+# make bench   what this producer and others cost, into docs/benchmarks.md and docs/bench.svg: about two hours on a machine
 #              that does nothing else; with Java 17 and Maven also Kafka's own producer and a real cluster, with a C
 #              compiler also librdkafka, on Linux also links with latency, loss, low bandwidth and outages;
 #              PARTS=strain,steady,cpu,network,kafka measures and rewrites only the named sections; ROUNDS shortens steady and cpu
@@ -26,7 +26,7 @@
 #              restores and edits them; on three real brokers, or with NODES=0 on omnibus serve
 # make release VERSION=v1.2.3   make vulnerabilities, make test-all and make perf, then make dist
 # make dist VERSION=v1.2.3      programs, packages and images of the commit that is checked out, into dist/: see docs/release.md
-# make tags VERSION=v1.2.3      tags that commit for the library and each adapter, and pushes the tags to REMOTE, by default origin
+# make tags VERSION=v1.2.3      tags that commit for each module that programs import, and pushes the tags to REMOTE, by default origin
 # make upload VERSION=v1.2.3    uploads dist/ as a draft of a release on GitHub
 #
 # TESTFLAGS are added to go test, as in TESTFLAGS='-v -count=1'. docs/testing.md has the durations.
@@ -42,6 +42,8 @@ export PATH := $(PATH)$(if $(wildcard /etc/debian_version),:/usr/sbin)
 submodules := $(patsubst %/go.mod,%,$(wildcard */go.mod */*/go.mod */*/*/go.mod))
 modules := . $(submodules)
 adapters := $(filter adapters/%,$(modules))
+# The modules that programs import beside the library.
+extras := $(sort $(adapters)) telemetry
 
 # Many tests mostly wait, so at least four packages and four tests run at once.
 jobs := $(shell n=$$(getconf _NPROCESSORS_ONLN); echo $$((n < 4 ? 4 : n)))
@@ -122,7 +124,7 @@ quick:
 	@$(gotest) -short ./...
 
 quick-adapters:
-	@$(call each,$(adapters),$(gotest) -short ./...)
+	@$(call each,$(extras),$(gotest) -short ./...)
 
 quick-system:
 	@$(systemtest) -short .
@@ -241,10 +243,10 @@ release: version-check
 dist:
 	$(patched) go -C cmd/omnibus/release run . -version "$(VERSION)"
 
-# An adapter is a module, and Go finds its versions by tags that begin with its folder. Each tag is pushed after those that it requires,
+# Go finds the versions of a module in a folder by tags that begin with that folder. Each tag is pushed after those that it requires,
 # and alone: GitHub starts no workflow for a push of more than three. A tag that an earlier run has made is kept.
 tags: version-check
-	for tag in $(VERSION) $(addsuffix /$(VERSION),$(sort $(adapters))); do \
+	for tag in $(VERSION) $(addsuffix /$(VERSION),$(extras)); do \
 	  git tag --points-at HEAD | grep -xF "$$tag" > /dev/null || git tag --annotate --message "omnibus $(VERSION)" "$$tag"; \
 	  git push $(REMOTE) "$$tag"; \
 	done

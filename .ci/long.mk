@@ -19,14 +19,16 @@ test-sarama test-kafkago test-watermill: test-%:
 
 # go.mod files name the lowest versions. This part raises the modules that programs share with us, in a copy of the tree.
 newest.library := github.com/twmb/franz-go github.com/twmb/franz-go/pkg/kmsg github.com/klauspost/compress github.com/pierrec/lz4/v4 \
-  go.opentelemetry.io/otel github.com/prometheus/client_golang google.golang.org/protobuf github.com/jhump/protoreflect/v2
+  github.com/prometheus/client_golang google.golang.org/protobuf github.com/jhump/protoreflect/v2
+newest.telemetry := go.opentelemetry.io/otel
 newest.sarama := github.com/IBM/sarama
 newest.kafkago := github.com/segmentio/kafka-go
 newest.watermill := $(newest.sarama) github.com/ThreeDotsLabs/watermill github.com/ThreeDotsLabs/watermill-kafka/v3
 raise = go get $(addsuffix @latest,$(1)) && go mod tidy
 test-newest:
 	@copy=$$(mktemp -d) && trap 'rm -rf "$$copy"' EXIT && tar -c --exclude=./.git --exclude=./bin --exclude=./dist . | tar -x -C "$$copy" && cd "$$copy" && \
-	$(call raise,$(newest.library)) && $(gotest) -trimpath -short ./telemetry ./metrics ./registry ./internal/recordbatch \
+	$(call raise,$(newest.library)) && $(gotest) -trimpath -short ./metrics ./registry ./internal/recordbatch \
+	&& (cd telemetry && $(call raise,$(newest.telemetry)) && $(gotest) -trimpath -short .) \
 	$(foreach a,sarama kafkago watermill,&& (cd adapters/$(a) && $(call raise,$(newest.$(a))) && $(gotest) -trimpath -short .))
 
 test-old-brokers test-docs: test-%:
@@ -39,6 +41,7 @@ test-browser:
 	@$(systemtest) ./live ./metrics
 
 test-telemetry:
+	@cd telemetry && $(racetest) .
 	@$(systemtest) ./telemetry
 
 test-install:

@@ -10,7 +10,8 @@ require (
 	github.com/grafana/grafana-foundation-sdk/go v0.0.22
 	github.com/jackc/pgx/v5 v5.14.1
 	github.com/lib/pq v1.12.3
-	github.com/omnibus-kafka/omnibus v0.0.0-00010101000000-000000000000
+	github.com/omnibus-kafka/omnibus v0.1.0
+	github.com/omnibus-kafka/omnibus/telemetry v0.0.0-00010101000000-000000000000
 	github.com/prometheus/client_golang v1.24.1
 	github.com/twmb/franz-go v1.22.6
 	github.com/twmb/franz-go/pkg/kadm v1.20.1
@@ -96,3 +97,5 @@ require (
 )
 
 replace github.com/omnibus-kafka/omnibus => ../
+
+replace github.com/omnibus-kafka/omnibus/telemetry => ../telemetry

@@ -3,6 +3,7 @@ package test
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/omnibus-kafka/omnibus"
@@ -35,7 +36,7 @@ func TestModulesInstallFromTheTagsOfARelease(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	modules := []string{modulePath}
+	modules := []string{modulePath, modulePath + "/telemetry"}
 	for _, adapter := range adapters {
 		modules = append(modules, modulePath+"/adapters/"+adapter.Name())
 	}
@@ -48,6 +49,20 @@ func TestModulesInstallFromTheTagsOfARelease(t *testing.T) {
 			u.goCommand(t, dir, "build", "-o", os.DevNull, ".")
 		})
 	}
+
+	t.Run("the library keeps a program's OpenTelemetry", func(t *testing.T) {
+		const otel, old = "go.opentelemetry.io/otel", "v1.28.0"
+		dir := u.program(t, "traced.go", "package main\n\nimport (\n_ \""+modulePath+"\"\n_ \""+otel+"/sdk/trace\"\n)\n\nfunc main() {}\n")
+		u.goCommand(t, dir, "get", otel+"/sdk/trace@"+old)
+		u.goCommand(t, dir, "get", modulePath+"@"+version)
+		u.goCommand(t, dir, "mod", "tidy")
+		u.goCommand(t, dir, "build", "-o", os.DevNull, ".")
+
+		requirements, err := os.ReadFile(filepath.Join(dir, "go.mod"))
+		if err != nil || !strings.Contains(string(requirements), otel+" "+old) {
+			t.Errorf("%v\n%s", err, requirements)
+		}
+	})
 }
 
 // release runs make tags in a clone of the repository, and returns the folder of the remote that has got the tags.

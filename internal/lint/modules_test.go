@@ -137,8 +137,8 @@ func moduleComplaints(m module) []string {
 		complaints = append(complaints, fmt.Sprintf("%s: the module is %s instead of %s", file, m.Module.Path, want))
 	}
 	top, _, _ := strings.Cut(m.dir, "/")
-	if !slices.Contains([]string{".", "adapters", "bench", "test"}, top) && m.dir != "cmd/omnibus/release" && m.dir != "examples/libzstd" {
-		complaints = append(complaints, fmt.Sprintf("%s: only adapters, bench, test, the example with cgo and the program for releases are modules of their own", file))
+	if !slices.Contains([]string{".", "adapters", "telemetry", "bench", "test"}, top) && m.dir != "cmd/omnibus/release" && m.dir != "examples/libzstd" {
+		complaints = append(complaints, fmt.Sprintf("%s: only adapters, telemetry, bench, test, the example with cgo and the program for releases are modules of their own", file))
 	}
 	for _, r := range m.Replace {
 		ours := r.Old.Path == modulePath || strings.HasPrefix(r.Old.Path, modulePath+"/")
@@ -165,7 +165,7 @@ func TestModuleRulesCanFail(t *testing.T) {
 		{"root", ".", `{` + name + `"}}`, ""},
 		{"joined", "bench", `{` + name + `/bench"},"Replace":[{"Old":{"Path":"` + modulePath + `"}}]}`, ""},
 		{"wrong path", "bench", `{` + name + `"}}`, "instead of " + modulePath + "/bench"},
-		{"another module", "kafkatest", `{` + name + `/kafkatest"}}`, "only adapters, bench, test"},
+		{"another module", "kafkatest", `{` + name + `/kafkatest"}}`, "only adapters, telemetry, bench, test"},
 		{"another's replaced", "bench", `{` + name + `/bench"},"Replace":[{"Old":{"Path":"example.com/x"}}]}`, "replaces example.com/x"},
 		{"replaced in the root", ".", `{` + name + `"},"Replace":[{"Old":{"Path":"` + modulePath + `/bench"}}]}`, "replaces " + modulePath},
 	} {
@@ -190,7 +190,7 @@ func TestAdaptersRequireTheVersionOfTheRelease(t *testing.T) {
 
 	checked := 0
 	for _, file := range texts(t) {
-		if isAdapter, _ := path.Match("adapters/*/go.mod", file.path); !isAdapter {
+		if isAdapter, _ := path.Match("adapters/*/go.mod", file.path); !isAdapter && file.path != "telemetry/go.mod" {
 			continue
 		}
 		for _, r := range readModule(t, path.Dir(file.path)).Require {
@@ -213,7 +213,7 @@ func TestAdaptersRequireTheVersionOfTheRelease(t *testing.T) {
 func TestNoModuleIsRequiredOnlyForTests(t *testing.T) {
 	var imported []string
 	for _, s := range sources(t) {
-		if anyMatches(testSupport, s.dir()) || anyMatches([]string{"adapters/..."}, s.dir()) {
+		if anyMatches(testSupport, s.dir()) || anyMatches([]string{"adapters/...", "telemetry"}, s.dir()) {
 			continue
 		}
 		for _, spec := range s.file.Imports {

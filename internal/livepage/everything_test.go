@@ -13,7 +13,6 @@ import (
 	"github.com/omnibus-kafka/omnibus/journal"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 	"github.com/omnibus-kafka/omnibus/metrics"
-	"github.com/omnibus-kafka/omnibus/telemetry"
 )
 
 // grown fails the test if a counter or a bucket of a histogram has decreased since the last scrape.
@@ -70,7 +69,6 @@ func (r *rig) lookAt() (stop func()) {
 	for range 2 {
 		repeat(3*time.Millisecond, func() { _, _ = r.producer.Snapshot(r.Context()) })
 	}
-	repeat(5*time.Millisecond, func() { telemetry.Observe(r.producer)() })
 	repeat(11*time.Millisecond, func() {
 		stop := r.producer.Watch(&omnibus.Trace{BatchDone: func(omnibus.BatchOutcome) { panic("trace") }})
 		time.Sleep(time.Millisecond)
