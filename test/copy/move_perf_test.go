@@ -26,8 +26,8 @@ func TestPerfMove(t *testing.T) {
 	records := number(t, "OMNIBUS_TEST_RECORDS", 1_000_000)
 
 	w := workload{topic: "shop.", topics: 200, valueBytes: 200, partitions: shopPartitions}
-	b.source.createTopics(t, nil, w.names()...)
-	b.target.createTopics(t, nil, w.names()...)
+	b.source.createTopics(t, brokersDefault, nil, w.names()...)
+	b.target.createTopics(t, brokersDefault, nil, w.names()...)
 
 	w.records = records / 10
 	b.write(t, w)

@@ -16,7 +16,12 @@ import (
 	"github.com/omnibus-kafka/omnibus/registry"
 )
 
-const shopPartitions = 10
+const (
+	shopPartitions = 10
+	// Further topics of events have one replica. Three nodes with thousands of replicas would leave a small machine no time for the copy.
+	replicatedTopicsMax = 20
+	brokersDefault      = -1
+)
 
 // The patterns of the topics that the two groups read.
 const (
@@ -50,8 +55,10 @@ func newShop(t *testing.T, c cluster, topics int, random *rand.Rand) *shop {
 		}
 	}
 
-	c.createTopics(t, nil, s.events...)
-	c.createTopics(t, map[string]*string{"cleanup.policy": new("compact"), "segment.ms": new("2000"), "min.cleanable.dirty.ratio": new("0")}, s.compacted...)
+	replicated := min(len(s.events), replicatedTopicsMax)
+	c.createTopics(t, brokersDefault, nil, s.events[:replicated]...)
+	c.createTopics(t, 1, nil, s.events[replicated:]...)
+	c.createTopics(t, brokersDefault, map[string]*string{"cleanup.policy": new("compact"), "segment.ms": new("2000"), "min.cleanable.dirty.ratio": new("0")}, s.compacted...)
 
 	s.recordWriter = &recordWriter{t: t, cluster: c, topics: s.allTopics(), random: random, adjust: s.adjust}
 	return s
@@ -71,8 +78,12 @@ func (s *shop) addToSome(records int) {
 	s.add(records)
 }
 
-func (c cluster) createTopics(t *testing.T, settings map[string]*string, topics ...string) {
-	created, err := c.admin.CreateTopics(t.Context(), shopPartitions, -1, settings, topics...)
+func (c cluster) createTopics(t *testing.T, replicas int16, settings map[string]*string, topics ...string) {
+	if len(topics) == 0 {
+		return
+	}
+
+	created, err := c.admin.CreateTopics(t.Context(), shopPartitions, replicas, settings, topics...)
 	must(t, err)
 	must(t, created.Error())
 
