@@ -1,7 +1,6 @@
 package idempotence
 
 import (
-	"encoding/binary"
 	"hash/crc32"
 
 	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
@@ -22,7 +21,10 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // left out, because a file's lines get a new one in each run and brokers may replace it.
 func Checksum(key, value, headers []byte) uint64 {
 	ofKey := crc32.Checksum(key, castagnoli)
-	sum := uint64(crc32.Update(ofKey+uint32(len(key)), castagnoli, value))<<32 | uint64(crc32.Update(ofKey, castagnoli, headers))
+	ofValue := crc32.Update(ofKey+uint32(len(key)), castagnoli, value)
+	ofHeaders := crc32.Update(ofKey, castagnoli, headers)
+
+	sum := uint64(ofValue)<<32 | uint64(ofHeaders)
 	if value == nil {
 		sum = ^sum
 	}
@@ -40,32 +42,42 @@ func ChecksumOf(r *recordbatch.RecordView) uint64 {
 
 // addChecksums adds the checksums of a batch of the producer to sums, whose first element is for the sequence first. It keeps at
 // most limit checksums, and leaves 0 for each record that is missing or cannot be read.
-func addChecksums(sums []uint64, first int32, limit int, batch []byte) []uint64 {
+func addChecksums(sums []uint64, first int32, limit int, batch rawBatch) []uint64 {
 	if len(batch) < recordbatch.BatchHeaderLen {
 		return sums
 	}
-	records := batch[recordbatch.BatchHeaderLen:]
-	if codec := recordbatch.Codec(binary.BigEndian.Uint16(batch[21:]) & 7); codec != recordbatch.Uncompressed {
-		var err error
-		if records, err = recordbatch.Decompress(codec, nil, records, decompressedBytesMax); err != nil {
-			return sums
-		}
+	records, err := uncompressedRecords(batch)
+	if err != nil {
+		return sums
 	}
-	base := int32(binary.BigEndian.Uint32(batch[53:]))
-	for reader := recordbatch.NewReader(records); reader.Len() > 0; {
+
+	base := batch.baseSequence()
+	reader := recordbatch.NewReader(records)
+	for reader.Len() > 0 {
 		record := recordbatch.ReadRecord(&reader)
 		if reader.Err() != nil {
 			break
 		}
+
 		// Compaction removes records from a batch, and the others keep their offsets and sequences.
 		at := int((AddSequence(base, record.OffsetDelta) - first) & MaxSequence)
 		if at >= limit { // also if the record is before first
 			continue
 		}
+
 		if more := at + 1 - len(sums); more > 0 {
 			sums = append(sums, make([]uint64, more)...)
 		}
 		sums[at] = ChecksumOf(&record)
 	}
 	return sums
+}
+
+// uncompressedRecords returns the encoded records of a whole batch.
+func uncompressedRecords(batch rawBatch) ([]byte, error) {
+	records := batch[recordbatch.BatchHeaderLen:]
+	if batch.codec() == recordbatch.Uncompressed {
+		return records, nil
+	}
+	return recordbatch.Decompress(batch.codec(), nil, records, decompressedBytesMax)
 }

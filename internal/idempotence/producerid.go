@@ -39,8 +39,10 @@ func FetchProducerID(ctx context.Context, requester Requester, client broker.Pri
 		if _, refused := errors.AsType[*ProducerIDError](err); refused {
 			return ProducerID{}, err
 		}
+
+		pause := failed(failures, err)
 		select {
-		case <-time.After(failed(failures, err)):
+		case <-time.After(pause):
 		case <-ctx.Done():
 			waited := time.Since(start).Round(time.Millisecond)
 			return ProducerID{}, fmt.Errorf("no producer id after %v (%w): %w", waited, context.Cause(ctx), err)
@@ -57,6 +59,7 @@ func fetchOnce(ctx context.Context, requester Requester, client broker.Principal
 	if err != nil {
 		return ProducerID{}, err
 	}
+
 	resp, ok := response.(*kmsg.InitProducerIDResponse)
 	switch {
 	case !ok:
@@ -94,6 +97,7 @@ func (e *ProducerIDError) Error() string {
 	if err := kerr.TypedErrorForCode(e.Code); err != nil && err.Code == e.Code {
 		text = "the cluster did not issue a producer id: " + err.Message
 	}
+
 	switch e.Code {
 	case kerr.ClusterAuthorizationFailed.Code:
 		return text + "; " + e.client.ExplainProducerIDDenied()

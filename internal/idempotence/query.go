@@ -22,6 +22,7 @@ func requestTo[Answer kmsg.Response](ctx context.Context, client BrokerRequester
 	if err != nil {
 		return resp, err
 	}
+
 	resp, ok := response.(Answer)
 	if !ok {
 		err = fmt.Errorf("a %s request got a response of type %T", kmsg.NameForKey(request.Key()), response)
@@ -41,26 +42,36 @@ func QueryLeader(ctx context.Context, client BrokerRequester, leader int32, quer
 	for i := range queries {
 		all[i] = &queries[i]
 	}
+
 	for first := 0; first < len(all); first += describePartitionsMax {
 		some := all[first:min(first+describePartitionsMax, len(all))]
 		found := queryProducerStates(ctx, client, leader, some)
 		retryProducerStates(ctx, client, leader, some, found)
 		verifyStillLeader(ctx, client, leader, some, found)
+
 		for i, q := range some {
 			e := &found[i]
-			r := logScanner{ctx: ctx, client: client, leader: leader, query: q, state: e}
-			switch {
-			case e.Err != nil || e.Denied:
-			case q.needsLogScan(e):
-				r.run()
-			case q.CheckRead && e.Undescribed != nil:
-				r.checkRead()
+			readLogIfNeeded(ctx, client, leader, q, e)
+			if e.Denied {
+				e.Cause.Topic = q.Topic
 			}
-			if found[i].Denied {
-				found[i].Cause.Topic = q.Topic
-			}
-			report(first+i, found[i])
+			report(first+i, *e)
 		}
+	}
+}
+
+// readLogIfNeeded completes a leader's state with what only its log can show.
+func readLogIfNeeded(ctx context.Context, client BrokerRequester, leader int32, q *StateQuery, e *LeaderState) {
+	if e.Err != nil || e.Denied {
+		return
+	}
+
+	r := logScanner{ctx: ctx, client: client, leader: leader, query: q, state: e}
+	switch {
+	case q.needsLogScan(e):
+		r.run()
+	case q.CheckRead && e.Undescribed != nil:
+		r.checkRead()
 	}
 }
 
@@ -90,21 +101,29 @@ func retryProducerStates(ctx context.Context, client BrokerRequester, leader int
 	if len(failed) == 0 {
 		return
 	}
+
 	ends, err := fetchEpochEnds(ctx, client, leader, failed)
+	if err != nil {
+		return
+	}
+
 	var led []*StateQuery
 	var states []*LeaderState
 	for i, q := range failed {
-		if _, wrong := ends.endOffset(q); err == nil && wrong == nil {
-			led, states = append(led, q), append(states, at[i])
+		if _, err := ends.endOffset(q); err == nil {
+			led = append(led, q)
+			states = append(states, at[i])
 		}
 	}
 	if len(led) == 0 {
 		return
 	}
+
 	for i, e := range queryProducerStates(ctx, client, leader, led) {
-		if *states[i] = e; e.Err != nil {
-			*states[i] = LeaderState{Undescribed: e.Err}
+		if e.Err != nil {
+			e = LeaderState{Undescribed: e.Err}
 		}
+		*states[i] = e
 	}
 }
 
@@ -112,7 +131,8 @@ func retryProducerStates(ctx context.Context, client BrokerRequester, leader int
 func selectQueries(queries []*StateQuery, found []LeaderState, keep func(*StateQuery, *LeaderState) bool) (kept []*StateQuery, at []*LeaderState) {
 	for i, q := range queries {
 		if keep(q, &found[i]) {
-			kept, at = append(kept, q), append(at, &found[i])
+			kept = append(kept, q)
+			at = append(at, &found[i])
 		}
 	}
 	return kept, at
@@ -127,15 +147,22 @@ func verifyStillLeader(ctx context.Context, client BrokerRequester, leader int32
 	if len(unsure) == 0 {
 		return
 	}
+
 	ends, err := fetchEpochEnds(ctx, client, leader, unsure)
+	if err != nil {
+		for _, e := range at {
+			*e = leaderStateForError(err)
+		}
+		return
+	}
+
 	for i, q := range unsure {
-		wrong := err
-		if wrong == nil {
-			at[i].End, wrong = ends.endOffset(q)
+		end, err := ends.endOffset(q)
+		if err != nil {
+			*at[i] = leaderStateForError(err)
+			continue
 		}
-		if wrong != nil {
-			*at[i] = leaderStateForError(wrong)
-		}
+		at[i].End = end
 	}
 }
 
@@ -159,7 +186,12 @@ func (q *StateQuery) needsLogScan(e *LeaderState) bool {
 	case q.Acked < 0:
 		return false
 	}
-	return e.Epoch < q.ID.Epoch || (e.Epoch == q.ID.Epoch && SequenceAfter(q.Acked, e.Last)) // it lacks acked batches
+	return e.Epoch < q.ID.Epoch || q.isAckedBeyond(e) // it lacks acked batches
+}
+
+// isAckedBeyond reports whether the leader's entry for the producer is of the query's epoch, and ends before the last acked sequence.
+func (q *StateQuery) isAckedBeyond(e *LeaderState) bool {
+	return e.Epoch == q.ID.Epoch && SequenceAfter(q.Acked, e.Last)
 }
 
 // producerStates are a leader's DescribeProducers responses by partition.
@@ -171,7 +203,8 @@ func groupByTopic(queries []*StateQuery) (topics [][]*StateQuery) {
 	for _, q := range queries {
 		i, known := at[q.Topic]
 		if !known {
-			i, at[q.Topic] = len(topics), len(topics)
+			i = len(topics)
+			at[q.Topic] = i
 			topics = append(topics, nil)
 		}
 		topics[i] = append(topics[i], q)
@@ -190,10 +223,12 @@ func describeProducers(ctx context.Context, client BrokerRequester, leader int32
 		}
 		request.Topics = append(request.Topics, topic)
 	}
+
 	response, err := requestTo[*kmsg.DescribeProducersResponse](ctx, client, leader, request)
 	if err != nil {
 		return nil, err
 	}
+
 	found := make(producerStates)
 	for _, t := range response.Topics {
 		for j := range t.Partitions {
@@ -212,6 +247,7 @@ func (d producerStates) leaderState(q *StateQuery) LeaderState {
 	case response.ErrorCode != 0:
 		return leaderStateForError(fmt.Errorf("DescribeProducers: %w", kerr.ErrorForCode(response.ErrorCode)))
 	}
+
 	for _, p := range response.ActiveProducers {
 		if p.ProducerID == q.ID.ID && p.LastSequence >= 0 {
 			return LeaderState{KnowsProducer: true, Epoch: int16(p.ProducerEpoch), Last: p.LastSequence, LastMillis: p.LastTimestamp}
@@ -229,7 +265,9 @@ func listOffsets(queries []*StateQuery, timestampMillis int64) *kmsg.ListOffsets
 		topic.Topic = asked[0].Topic
 		for _, q := range asked {
 			partition := kmsg.NewListOffsetsRequestTopicPartition()
-			partition.Partition, partition.CurrentLeaderEpoch, partition.Timestamp = q.Partition, q.LeaderEpoch, timestampMillis
+			partition.Partition = q.Partition
+			partition.CurrentLeaderEpoch = q.LeaderEpoch
+			partition.Timestamp = timestampMillis
 			topic.Partitions = append(topic.Partitions, partition)
 		}
 		request.Topics = append(request.Topics, topic)
@@ -250,15 +288,19 @@ func fetchEpochEnds(ctx context.Context, client BrokerRequester, leader int32, q
 		topic.Topic = asked[0].Topic
 		for _, q := range asked {
 			partition := kmsg.NewOffsetForLeaderEpochRequestTopicPartition()
-			partition.Partition, partition.CurrentLeaderEpoch, partition.LeaderEpoch = q.Partition, q.LeaderEpoch, q.LeaderEpoch
+			partition.Partition = q.Partition
+			partition.CurrentLeaderEpoch = q.LeaderEpoch
+			partition.LeaderEpoch = q.LeaderEpoch
 			topic.Partitions = append(topic.Partitions, partition)
 		}
 		request.Topics = append(request.Topics, topic)
 	}
+
 	response, err := requestTo[*kmsg.OffsetForLeaderEpochResponse](ctx, client, leader, request)
 	if err != nil {
 		return nil, err
 	}
+
 	found := make(epochEndOffsets)
 	for _, t := range response.Topics {
 		for j := range t.Partitions {

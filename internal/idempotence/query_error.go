@@ -13,7 +13,7 @@ type QueryError struct {
 	Topic string
 	// Client is named in the command that grants the missing right. The zero value is an unknown client.
 	Client broker.Principal
-	// Err wraps broker.ErrUnsupported if the broker lacks a request. Otherwise the client lacks Scanned on the topic.
+	// Err wraps broker.ErrUnsupported if the broker lacks a request. Otherwise the client lacks READ on the topic.
 	Err error
 }
 

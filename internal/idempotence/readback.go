@@ -2,7 +2,6 @@ package idempotence
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 
@@ -21,8 +20,6 @@ const (
 	ownBatchesMax = 64 << 10
 	// fetchByNameVersionMax is the last version of Fetch that refers to topics by name.
 	fetchByNameVersionMax = 12
-	// headerLen is the length of the part of a batch that is read. It ends with the base sequence, just before the records.
-	headerLen = 57
 )
 
 // errNotReplicated means that the leader's log extends beyond the high watermark, where it cannot be read.
@@ -38,7 +35,7 @@ type logScanner struct {
 	state  *LeaderState
 
 	next          int64 // offset to read next
-	highWatermark int64 // the high watermark
+	highWatermark int64
 	since         int64 // offset of the first record that can belong to an open batch
 	from          int64 // where the search for open batches begins: the record before since, if there was one
 	scanned       int64 // the end of the last batch that was recorded
@@ -48,32 +45,44 @@ type logScanner struct {
 
 // run reads the log at the last acked offset, and every batch that can be one of the open ones, and fills in the leader's state.
 func (r *logScanner) run() {
-	defer r.catchUpWithLog()
+	if err := r.read(); err != nil {
+		*r.state = leaderStateForError(err)
+	}
+	r.catchUpWithLog()
+}
+
+// read reads as much of the log as the query needs.
+func (r *logScanner) read() error {
 	end, err := r.logEnd()
-	if r.state.End = end; err == nil && r.query.OnlyAcked {
-		if err = r.checkAcked(end); err == nil {
-			return
+	if err != nil {
+		return err
+	}
+	r.state.End = end
+
+	if r.query.OnlyAcked {
+		return r.checkAcked(end)
+	}
+	if err := r.chooseStartOffset(end); err != nil {
+		return err
+	}
+
+	for {
+		if err := r.fetch(); err != nil {
+			return err
 		}
-	}
-	if err == nil {
-		err = r.chooseStartOffset(end)
-	}
-	for err == nil {
-		if err = r.fetch(); err == nil && r.needsNoMoreChecksums() {
-			return
+		if r.needsNoMoreChecksums() {
+			return nil
 		}
 		if r.next >= r.highWatermark {
 			break
 		}
 	}
-	switch {
-	case err != nil:
-		*r.state = leaderStateForError(err)
-	case r.next < end:
-		*r.state = LeaderState{Err: errNotReplicated}
-	default:
-		r.state.Scanned = true
+
+	if r.next < end {
+		return errNotReplicated
 	}
+	r.state.Scanned = true
+	return nil
 }
 
 // catchUpWithLog moves the producer's entry to its last batch that was read, if the entry is older. A leader's table of producers may
@@ -83,45 +92,65 @@ func (r *logScanner) catchUpWithLog() {
 	if !e.KnowsProducer || len(e.Own) == 0 {
 		return
 	}
+
 	own := e.Own[len(e.Own)-1]
-	if last := LastSequence(own.First, own.Count); own.Epoch > e.Epoch || own.Epoch == e.Epoch && SequenceAfter(last, e.Last) {
-		e.Epoch, e.Last, e.LastMillis = own.Epoch, last, r.ownMillis
+	last := LastSequence(own.First, own.Count)
+	laterInEpoch := own.Epoch == e.Epoch && SequenceAfter(last, e.Last)
+	if own.Epoch > e.Epoch || laterInEpoch {
+		e.Epoch = own.Epoch
+		e.Last = last
+		e.LastMillis = r.ownMillis
 	}
 }
 
 // checkAcked records a loss if the log ends before the last acked offset, or has another producer's batch there. Compaction may
 // have removed that batch, so the leader's last sequence counts too.
 func (r *logScanner) checkAcked(end int64) error {
-	acked := r.query.AckedOffset
+	q := r.query
+	e := r.state
+	acked := q.AckedOffset
 	if acked >= end {
-		r.state.Loss = &LostRange{From: end, To: acked}
+		e.Loss = &LostRange{From: end, To: acked}
 		return nil
 	}
-	r.next, r.rewound = acked, true
+
+	r.next = acked
+	r.rewound = true
 	if err := r.fetch(); err != nil {
 		return err
-	} else if r.next <= acked {
+	}
+	if r.next <= acked {
 		return errNotReplicated
 	}
+
 	r.catchUpWithLog()
-	if q, e := r.query, r.state; e.Loss == nil && q.Acked >= 0 && e.KnowsProducer && e.Epoch == q.ID.Epoch && SequenceAfter(q.Acked, e.Last) {
-		e.Loss = &LostRange{From: max(acked-int64((q.Acked-e.Last)&MaxSequence)+1, 0), To: acked}
+	lacksAcked := q.Acked >= 0 && e.KnowsProducer && q.isAckedBeyond(e)
+	if e.Loss == nil && lacksAcked {
+		lost := int64((q.Acked - e.Last) & MaxSequence)
+		e.Loss = &LostRange{From: max(acked-lost+1, 0), To: acked}
 	}
 	return nil
 }
 
 // needsNoMoreChecksums reports whether the last record was read whose checksum is wanted, or the log cannot show it.
 func (r *logScanner) needsNoMoreChecksums() bool {
-	return r.query.Checksums > 0 && (len(r.state.Checksums) == r.query.Checksums || r.state.NoProducerID)
+	wanted := r.query.Checksums
+	if wanted <= 0 {
+		return false
+	}
+	return len(r.state.Checksums) == wanted || r.state.NoProducerID
 }
 
 // checkRead fetches at the log's end, to find out whether this client may. OffsetForLeaderEpoch needs only the right Describe.
 func (r *logScanner) checkRead() {
 	r.next = r.state.End
-	if err := r.fetch(); err != nil {
-		if failed := leaderStateForError(err); failed.Denied {
-			*r.state = failed
-		}
+	err := r.fetch()
+	if err == nil {
+		return
+	}
+
+	if failed := leaderStateForError(err); failed.Denied {
+		*r.state = failed
 	}
 }
 
@@ -130,6 +159,7 @@ func (r *logScanner) chooseStartOffset(end int64) error {
 	if err := r.findFirstUnresolvedOffset(); err != nil {
 		return err
 	}
+
 	acked := r.query.AckedOffset
 	if acked >= 0 && acked < end {
 		r.next = acked
@@ -149,21 +179,27 @@ func (r *logScanner) findFirstUnresolvedOffset() error {
 	if err != nil {
 		return err
 	}
+
 	r.since, err = r.offsetForTimestamp(max(r.query.SinceMillis, 0))
 	if r.since < 0 {
-		r.since, r.from = high, high
+		r.since = high
+		r.from = high
 		return err
 	}
-	r.from = max(r.since-1, min(r.query.Floor, high), 0) // brokers respond with a record that exists: compaction may have removed open batches just before it
+
+	// Brokers respond with a record that exists: compaction may have removed open batches just before it.
+	r.from = max(r.since-1, min(r.query.Floor, high), 0)
 	return err
 }
 
 // rewind continues reading at the first record that can belong to an open batch.
 func (r *logScanner) rewind() error {
-	r.rewound, r.next = true, r.since
+	r.rewound = true
+	r.next = r.since
 	if !r.query.Aged {
 		return nil
 	}
+
 	start, err := r.offsetForTimestamp(timestampEarliest)
 	r.recordLogStart(start)
 	r.next = max(start, r.from)
@@ -174,8 +210,12 @@ func (r *logScanner) rewind() error {
 // none of them was deleted.
 func (r *logScanner) recordLogStart(start int64) {
 	q := r.query
-	if start >= r.since && start > max(q.AckedOffset+1, q.Floor) && (q.Aged || q.AckedOffset >= 0) {
-		r.state.Removed, r.state.RemovedLast = true, true
+	hasNothingOlder := start >= r.since
+	skipsUnackedOffsets := start > max(q.AckedOffset+1, q.Floor)
+	agedOrAcked := q.Aged || q.AckedOffset >= 0
+	if hasNothingOlder && skipsUnackedOffsets && agedOrAcked {
+		r.state.Removed = true
+		r.state.RemovedLast = true
 	}
 }
 
@@ -200,6 +240,7 @@ func (r *logScanner) offsetForTimestamp(timestampMillis int64) (int64, error) {
 	case len(response.Topics) != 1 || len(response.Topics[0].Partitions) != 1:
 		return 0, unexpectedResponse(request)
 	}
+
 	p := &response.Topics[0].Partitions[0]
 	switch {
 	case p.ErrorCode != 0:
@@ -221,6 +262,7 @@ func (r *logScanner) fetch() error {
 	case len(response.Topics) != 1 || len(response.Topics[0].Partitions) != 1:
 		return unexpectedResponse(kmsg.NewPtrFetchRequest())
 	}
+
 	p := &response.Topics[0].Partitions[0]
 	switch {
 	case p.ErrorCode == kerr.OffsetOutOfRange.Code:
@@ -228,9 +270,11 @@ func (r *logScanner) fetch() error {
 	case p.ErrorCode != 0:
 		return fmt.Errorf("response to Fetch: %w", kerr.ErrorForCode(p.ErrorCode))
 	}
+
 	r.highWatermark = p.HighWatermark
 	before := r.next
 	r.scan(p.RecordBatches)
+
 	switch {
 	case r.state.Loss != nil && !r.rewound:
 		return r.rewind()
@@ -250,6 +294,7 @@ func (r *logScanner) skipToLogStart() error {
 	case start <= r.next:
 		return fmt.Errorf("response to Fetch: the broker has no offset %d, and its log begins at %d", r.next, start)
 	}
+
 	r.recordLogStart(start)
 	r.next = max(start, r.from)
 	r.highWatermark = r.next + 1
@@ -258,21 +303,27 @@ func (r *logScanner) skipToLogStart() error {
 
 // fetchRequest requests the log from next on.
 func (r *logScanner) fetchRequest() kmsg.Request {
-	request := kmsg.NewPtrFetchRequest()
-	request.ReplicaID = -1
-	request.MinBytes, request.MaxBytes = 0, fetchBytes
-	request.SessionEpoch = -1
 	partition := kmsg.NewFetchRequestTopicPartition()
 	partition.Partition = r.query.Partition
 	partition.CurrentLeaderEpoch = r.query.LeaderEpoch
 	partition.FetchOffset = r.next
-	if partition.PartitionMaxBytes = fetchBytes; r.query.OnlyAcked {
+	partition.PartitionMaxBytes = fetchBytes
+	if r.query.OnlyAcked {
 		partition.PartitionMaxBytes = 1
 	}
+
 	topic := kmsg.NewFetchRequestTopic()
-	topic.Topic, topic.TopicID = r.query.Topic, r.query.TopicID
+	topic.Topic = r.query.Topic
+	topic.TopicID = r.query.TopicID
 	topic.Partitions = append(topic.Partitions, partition)
+
+	request := kmsg.NewPtrFetchRequest()
+	request.ReplicaID = -1
+	request.MinBytes = 0
+	request.MaxBytes = fetchBytes
+	request.SessionEpoch = -1
 	request.Topics = append(request.Topics, topic)
+
 	if topic.TopicID == [16]byte{} {
 		return fetchByTopicName{request}
 	}
@@ -288,78 +339,100 @@ func (fetchByTopicName) MaxVersion() int16 { return fetchByNameVersionMax }
 // scan reads the headers of the batches in data. The last batch may be incomplete.
 func (r *logScanner) scan(data []byte) {
 	for len(data) >= headerLen {
-		base := int64(binary.BigEndian.Uint64(data))
-		size := 12 + int(int32(binary.BigEndian.Uint32(data[8:])))
-		records := int64(int32(binary.BigEndian.Uint32(data[23:]))) + 1
+		batch := rawBatch(data)
+		base := batch.baseOffset()
+		size := batch.size()
+		records := batch.offsetCount()
 		if size < headerLen || records < 1 || base < 0 {
 			return
 		}
 		if r.query.Checksums > 0 && size > len(data) {
 			return // the next fetch reads it whole
 		}
+
 		if end := base + records; end > r.next {
-			if r.includeCompactedBatch(data, base, records) {
+			back := r.includeCompactedBatch(batch)
+			if back {
 				return
 			}
 			if base > r.next { // compaction removed the records in between
 				r.recordLogStart(base)
 			}
-			r.recordBatch(data, base, records)
-			r.next, r.scanned = end, end
+			r.checkAckedBatch(batch)
+			r.recordOwnBatch(batch)
+			r.next = end
+			r.scanned = end
 		}
+
 		data = data[min(size, len(data)):]
 	}
 }
 
 // includeCompactedBatch moves since to the beginning of a recent batch that lacks records: the search by time has found only the first one
 // that is left, and open batches may have been just before it. It reports whether reading must continue at an earlier offset.
-func (r *logScanner) includeCompactedBatch(data []byte, base, records int64) (back bool) {
+func (r *logScanner) includeCompactedBatch(batch rawBatch) (back bool) {
 	q := r.query
-	if base >= r.since || len(data) < headerLen+4 || int64(binary.BigEndian.Uint32(data[headerLen:])) == records ||
-		int64(binary.BigEndian.Uint64(data[35:])) < q.SinceMillis {
+	base := batch.baseOffset()
+	recent := batch.maxTimestamp() >= q.SinceMillis
+	if base >= r.since || !recent || !batch.isCompacted() {
 		return false
 	}
 	r.since = base
-	if back = base <= r.next && base > max(r.scanned, q.AckedOffset+1, q.Floor); back {
-		r.from, r.next = base-1, base-1
+
+	followsUnread := base > max(r.scanned, q.AckedOffset+1, q.Floor)
+	back = base <= r.next && followsUnread
+	if back {
+		r.from = base - 1
+		r.next = base - 1
 	}
 	return back
 }
 
-// recordBatch adds the batch at the start of data if it is the producer's. It also checks that the batch at the last acked offset is
-// the producer's.
-func (r *logScanner) recordBatch(data []byte, base, records int64) {
-	q, e := r.query, r.state
-	writer := int64(binary.BigEndian.Uint64(data[43:]))
-	sequence := int32(binary.BigEndian.Uint32(data[53:]))
-	if hasAcked := q.AckedOffset >= base && q.AckedOffset < base+records; hasAcked && e.Loss == nil {
-		e.NoProducerID = e.Undescribed != nil && (writer < 0 || sequence < 0)
-		if writer != q.AckedBy || e.NoProducerID || q.hasOtherTimestamp(data, records) {
-			e.Loss = &LostRange{From: base, To: q.AckedOffset}
-		}
+// checkAckedBatch records a loss if a batch has the last acked offset, but is not the one that was acked.
+func (r *logScanner) checkAckedBatch(batch rawBatch) {
+	q := r.query
+	e := r.state
+	base := batch.baseOffset()
+	hasAcked := q.AckedOffset >= base && q.AckedOffset < base+batch.offsetCount()
+	if !hasAcked || e.Loss != nil {
+		return
 	}
-	if writer == q.ID.ID {
-		if q.Checksums > 0 && int16(binary.BigEndian.Uint16(data[51:])) == q.ID.Epoch {
-			e.Checksums = addChecksums(e.Checksums, AddSequence(q.Acked, 1), q.Checksums, data[:12+int(binary.BigEndian.Uint32(data[8:]))])
-		}
-		e.RemovedLast, r.ownMillis = false, int64(binary.BigEndian.Uint64(data[35:]))
-		if len(e.Own) == ownBatchesMax {
-			e.Own = append(e.Own[:0], e.Own[ownBatchesMax/2:]...)
-		}
-		e.Own = append(e.Own, BatchInLog{
-			Epoch:  int16(binary.BigEndian.Uint16(data[51:])),
-			First:  sequence,
-			Offset: base,
-			Count:  int32(records),
-		})
+
+	anonymous := batch.producerID() < 0 || batch.baseSequence() < 0
+	e.NoProducerID = e.Undescribed != nil && anonymous
+	if batch.producerID() != q.AckedBy || e.NoProducerID || q.hasOtherTimestamp(batch) {
+		e.Loss = &LostRange{From: base, To: q.AckedOffset}
 	}
 }
 
-// hasOtherTimestamp reports whether the batch at the start of data lacks AckedMillis. That says nothing if compaction has removed some
-// of its records.
-func (q *StateQuery) hasOtherTimestamp(data []byte, records int64) bool {
-	return q.AckedMillis != 0 && len(data) >= headerLen+4 && int64(binary.BigEndian.Uint32(data[headerLen:])) == records &&
-		int64(binary.BigEndian.Uint64(data[35:])) != q.AckedMillis
+// recordOwnBatch adds a batch to the leader's state if it is the producer's.
+func (r *logScanner) recordOwnBatch(batch rawBatch) {
+	q := r.query
+	e := r.state
+	if batch.producerID() != q.ID.ID {
+		return
+	}
+
+	if q.Checksums > 0 && batch.producerEpoch() == q.ID.Epoch {
+		e.Checksums = addChecksums(e.Checksums, AddSequence(q.Acked, 1), q.Checksums, batch[:batch.size()])
+	}
+	e.RemovedLast = false
+	r.ownMillis = batch.maxTimestamp()
+
+	if len(e.Own) == ownBatchesMax {
+		e.Own = append(e.Own[:0], e.Own[ownBatchesMax/2:]...)
+	}
+	e.Own = append(e.Own, BatchInLog{
+		Epoch:  batch.producerEpoch(),
+		First:  batch.baseSequence(),
+		Offset: batch.baseOffset(),
+		Count:  int32(batch.offsetCount()),
+	})
+}
+
+// hasOtherTimestamp reports whether a batch lacks AckedMillis. That says nothing if compaction has removed some of its records.
+func (q *StateQuery) hasOtherTimestamp(batch rawBatch) bool {
+	return q.AckedMillis != 0 && batch.isIntact() && batch.maxTimestamp() != q.AckedMillis
 }
 
 // unexpectedResponse returns an error for a response that does not fit its request.

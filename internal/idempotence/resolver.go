@@ -74,7 +74,9 @@ func (r *InDoubtResolver) KeepsFailing(err error) bool {
 			return false
 		}
 	}
-	return err != nil && !errors.As(err, new(*broker.ConnectError)) && r.tries+1 >= queryAttemptsMax
+
+	failedAtBroker := err != nil && !errors.As(err, new(*broker.ConnectError))
+	return failedAtBroker && r.tries+1 >= queryAttemptsMax
 }
 
 // MarkProvenInLog records that batches were proven to be in the log, and that their offsets are still to be asked for.
@@ -99,7 +101,8 @@ func (r *InDoubtResolver) MarkQueried() {
 
 // ExpectsRound reports whether the response to the query of the given round counts.
 func (r *InDoubtResolver) ExpectsRound(round uint64) bool {
-	return round == r.Round && (r.Stage == Querying || r.Stage == Locating)
+	asked := r.Stage == Querying || r.Stage == Locating
+	return asked && round == r.Round
 }
 
 // UnresolvedBatches is the state of a partition's batches: the spans of those that have a sequence, oldest first, the sequence that comes
@@ -165,21 +168,25 @@ func (r *InDoubtResolver) NextStep(now time.Duration, q *StateQuery, e *LeaderSt
 // stepForLeaderState returns the next step after evidence of what the leader has.
 func (r *InDoubtResolver) stepForLeaderState(now time.Duration, q *StateQuery, e *LeaderState, open UnresolvedBatches) Step {
 	v := q.Evaluate(e, open.Spans, open.Next, r.outOfOrder)
+	// The oldest batch may have been in the log, and been deleted since.
+	mayBeDeleted := !e.KnowsProducer && e.Removed && v.InLog == 0 && open.InDoubt
+	// The log has batches that are not known to be on all replicas.
+	unconfirmed := v.InLog > 0 && v.Offsets == nil
+
 	step := Step{Acked: v.Offsets}
 	switch {
-	case v.Fenced:
+	case v.Fenced, mayBeDeleted:
 		r.MarkResolved()
 		step.Action = GiveUp
-	case !e.KnowsProducer && e.Removed && v.InLog == 0 && open.InDoubt: // the batch may have been in the log, and been deleted since
-		r.MarkResolved()
-		step.Action = GiveUp
-	case v.InLog > 0 && v.Offsets == nil && !v.Confirm: // the batch that the leader recognizes has expired here: the log itself must prove the rest
+	case unconfirmed && !v.Confirm: // the batch that the leader recognizes has expired here: the log itself must prove the rest
 		r.Round++
 		step.Action = QueryOffsets
-	case v.InLog > 1 && v.Offsets == nil:
+	case unconfirmed && v.InLog > 1:
 		r.Stage = Confirming
-		step.Action, step.At, step.Follows = ResendAt, v.InLog-1, true
-	case v.Gap && (v.InLog == 0 || v.Offsets != nil):
+		step.Action = ResendAt
+		step.At = v.InLog - 1
+		step.Follows = true
+	case v.Gap && !unconfirmed:
 		return r.stepForSequenceGap(now, e, open, step)
 	default: // at most the oldest is in the log: the broker recognizes it when it is sent again
 		r.MarkResolved()
@@ -195,13 +202,17 @@ func (r *InDoubtResolver) stepForSequenceGap(now time.Duration, e *LeaderState, 
 		last = -1
 	}
 	if r.missingSince == 0 || r.missing != last {
-		r.missing, r.missingSince = last, now
+		r.missing = last
+		r.missingSince = now
 	}
-	if step.Until = r.missingSince + missingSequenceDelay; open.InDoubt && now < step.Until {
+
+	step.Until = r.missingSince + missingSequenceDelay
+	if open.InDoubt && now < step.Until {
 		r.MarkInDoubt()
 		step.Action = RetryQuery
 		return step
 	}
+
 	r.MarkResolved()
 	step.Action = Resequence
 	return step
@@ -219,6 +230,7 @@ func (r *InDoubtResolver) StepWithoutLeaderState(n int, open UnresolvedBatches) 
 		r.MarkResolved()
 		return Step{Action: GiveUp}
 	}
+
 	r.Stage = Guessing
 	return Step{Action: ResendAt, At: n - 1}
 }

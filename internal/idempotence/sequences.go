@@ -93,14 +93,22 @@ func NewSequenceState(id ProducerID) *SequenceState {
 // that the leader has. ackedOffset is the offset of a record that ackedBy wrote, or -1.
 func ResumeSequenceState(id ProducerID, next int32, ackedOffset, ackedBy int64) *SequenceState {
 	return &SequenceState{
-		ID: id, next: next, acked: next > 0, LastAcked: next - 1,
-		LastAckedOffset: ackedOffset, LastAckedBy: ackedBy, Checkpointed: true, absent: -1,
+		ID:              id,
+		next:            next,
+		acked:           next > 0,
+		LastAcked:       next - 1,
+		LastAckedOffset: ackedOffset,
+		LastAckedBy:     ackedBy,
+		Checkpointed:    true,
+		absent:          -1,
 	}
 }
 
 // MarkCheckpointed records that an id and epoch were saved.
 func (n *SequenceState) MarkCheckpointed(id ProducerID) {
-	n.Checkpointed = n.Checkpointed || n.ID == id
+	if n.ID == id {
+		n.Checkpointed = true
+	}
 }
 
 // Assign assigns sequences to a batch of count records, at least 1, and returns the first. They belong to that batch permanently,
@@ -132,14 +140,15 @@ func (n *SequenceState) NearOverflow() bool { return n.ended || n.next > sequenc
 // still under way. Until a batch is sent, the first call decides: it knows whether such requests may exist.
 func (n *SequenceState) MarkEpochExhausted(own bool) {
 	if !n.ended {
-		n.ended, n.needsOwnID = true, own
+		n.ended = true
+		n.needsOwnID = own
 	}
 }
 
 // NeedsOwnProducerID reports whether the next sequences belong to the process's own id.
 func (n *SequenceState) NeedsOwnProducerID() bool { return n.needsOwnID }
 
-// PeekSequence returns the first sequence that Next will assign.
+// PeekSequence returns the first sequence that Assign will return.
 func (n *SequenceState) PeekSequence() int32 { return n.next }
 
 // AddSequence returns the sequence that is count after another. Kafka counts modulo 2^31, as in
@@ -165,8 +174,17 @@ func (n *SequenceState) BumpEpoch() bool {
 // SetProducerID moves the partition to another producer id, at sequence 0, under the same condition as BumpEpoch. The last acked offset
 // stays known. The last acked sequence does not, because it belongs to the old id.
 func (n *SequenceState) SetProducerID(id ProducerID) {
-	n.ID, n.next = id, 0
-	n.proven, n.acked, n.LastAcked, n.Checkpointed, n.ended, n.needsOwnID, n.absent = false, false, -1, false, false, false, -1
+	n.ID = id
+	n.next = 0
+	n.absent = -1
+
+	n.proven = false
+	n.acked = false
+	n.LastAcked = -1
+
+	n.Checkpointed = false
+	n.ended = false
+	n.needsOwnID = false
 }
 
 // RecordAck records that the leader has acknowledged a batch of the current epoch with the given number of records. lastOffset is the
@@ -176,16 +194,21 @@ func (n *SequenceState) SetProducerID(id ProducerID) {
 // RecordAck returns false if a batch after the last acked one was given an offset that is not above the last acked offset. Then the
 // log was truncated, and acked records are gone.
 func (n *SequenceState) RecordAck(records, lastSequence int32, lastOffset int64, now time.Duration) (sound bool) {
-	n.proven, n.lastAckedAt = true, now
+	n.proven = true
+	n.lastAckedAt = now
 	if n.acked && !SequenceAfter(lastSequence, n.LastAcked) {
 		return true
 	}
-	n.acked, n.LastAcked = true, lastSequence
+
+	n.acked = true
+	n.LastAcked = lastSequence
 	if lastOffset < 0 {
 		return true
 	}
+
 	sound = lastOffset-int64(records) >= n.LastAckedOffset
-	n.LastAckedOffset, n.LastAckedBy = lastOffset, n.ID.ID
+	n.LastAckedOffset = lastOffset
+	n.LastAckedBy = n.ID.ID
 	return sound
 }
 
@@ -202,11 +225,14 @@ func SequenceAfter(a, b int32) bool {
 
 // OnLeaderChange records that the partition has another leader, or the same one in a new leader epoch. It may have forgotten the
 // sequences, and accept any.
-func (n *SequenceState) OnLeaderChange() { n.proven, n.absent = false, -1 }
+func (n *SequenceState) OnLeaderChange() {
+	n.proven = false
+	n.absent = -1
+}
 
 // MustSendAlone reports whether the next batch must be sent alone, with nothing else of the partition in flight until its ack. That is
 // so until the first ack after the start, after a change of epoch, id or leader, and after 5 minutes without acks. now is on
-// the same clock as in Acked.
+// the same clock as in RecordAck.
 func (n *SequenceState) MustSendAlone(now time.Duration) bool {
 	return !n.proven || now-n.lastAckedAt >= idleMax
 }
@@ -248,6 +274,7 @@ func (t *SequenceTable) Get(topicID [16]byte, name string, partition int32) *Seq
 	if n := t.states[key]; n != nil {
 		return n
 	}
+
 	named := keyOf([16]byte{}, name, partition)
 	n := t.states[named]
 	if n != nil {
@@ -262,6 +289,7 @@ func (t *SequenceTable) GetOrCreate(topicID [16]byte, name string, partition int
 	if n := t.Get(topicID, name, partition); n != nil {
 		return n
 	}
+
 	if id.ID == t.dropped.ID {
 		id.Epoch = max(id.Epoch, t.dropped.Epoch)
 	}
@@ -283,19 +311,29 @@ const compactAfterDeletes = 1000
 // Drop returns false if the epochs are used up: then GetOrCreate must be called with another id.
 func (t *SequenceTable) Drop(topicID [16]byte, name string, partition int32, newest ProducerID) bool {
 	n := t.Get(topicID, name, partition)
-	delete(t.states, keyOf(topicID, name, partition))
-	if t.deleted++; t.deleted > len(t.states)+compactAfterDeletes {
-		t.states, t.deleted = maps.Collect(maps.All(t.states)), 0
-	}
+	t.remove(keyOf(topicID, name, partition))
+
 	if t.dropped.ID != newest.ID {
 		t.dropped = newest
 	}
-	if n == nil || n.ID.ID != newest.ID || n.ID.Epoch < t.dropped.Epoch {
+	mayBeReused := n != nil && n.ID.ID == newest.ID && n.ID.Epoch >= t.dropped.Epoch
+	if !mayBeReused {
 		return true
 	}
+
 	if n.ID.Epoch == math.MaxInt16 {
 		return false
 	}
 	t.dropped.Epoch = n.ID.Epoch + 1
 	return true
+}
+
+// remove deletes an entry, and copies the map once most of its memory is unused.
+func (t *SequenceTable) remove(key partitionKey) {
+	delete(t.states, key)
+	t.deleted++
+	if t.deleted > len(t.states)+compactAfterDeletes {
+		t.states = maps.Collect(maps.All(t.states))
+		t.deleted = 0
+	}
 }

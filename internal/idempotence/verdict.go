@@ -128,13 +128,15 @@ func (q *StateQuery) Evaluate(e *LeaderState, open []SequenceRange, next int32, 
 		}
 	}
 	v.resolveOffsets(e, q.ID.Epoch, open)
+
+	if !e.KnowsProducer {
+		v.Gap = refused // a leader that remembers nothing accepts any sequence
+		return v
+	}
 	if v.InLog < len(open) {
 		next = open[v.InLog].First
 	}
 	v.Gap = next != expected
-	if !e.KnowsProducer {
-		v.Gap = refused // a leader that remembers nothing accepts any sequence
-	}
 	return v
 }
 
@@ -143,6 +145,7 @@ func (v *Verdict) resolveOffsets(e *LeaderState, epoch int16, open []SequenceRan
 	if !e.Scanned || v.InLog == 0 {
 		return
 	}
+
 	v.Offsets = make([]int64, v.InLog)
 	for i := range v.Offsets {
 		v.Offsets[i] = e.OffsetOf(epoch, open[i].First)
@@ -158,6 +161,7 @@ func (e *LeaderState) LastSequence(epoch int16) (last int32, known bool) {
 	case e.KnowsProducer:
 		return -1, e.Epoch < epoch
 	}
+
 	for i := len(e.Own) - 1; i >= 0; i-- {
 		if e.Own[i].Epoch == epoch {
 			return LastSequence(e.Own[i].First, e.Own[i].Count), true
@@ -168,7 +172,10 @@ func (e *LeaderState) LastSequence(epoch int16) (last int32, known bool) {
 
 // HasLaterEpoch reports whether the leader has records of a later epoch, in its memory or in the log.
 func (e *LeaderState) HasLaterEpoch(epoch int16) bool {
-	return e.KnowsProducer && e.Epoch > epoch || slices.ContainsFunc(e.Own, func(own BatchInLog) bool { return own.Epoch > epoch })
+	if e.KnowsProducer && e.Epoch > epoch {
+		return true
+	}
+	return slices.ContainsFunc(e.Own, func(own BatchInLog) bool { return own.Epoch > epoch })
 }
 
 // OffsetOf returns the offset of one of the producer's batches, or -1 if the leader's state does not have it.
