@@ -16,10 +16,12 @@ func (f *Forwarder) loadCheckpoint() (checkpoint.Checkpoint, error) {
 	if last := f.checkpointer.Load(); last != nil && f.traits.Volatile { // older checkpoints may refer to records that were already released
 		return last.Checkpoint(), nil
 	}
+
 	cp, err := checkpoint.Parse(f.Source.Checkpoint())
 	if err != nil {
 		return cp, fmt.Errorf("Config.Journal: its checkpoint: %w", err)
 	}
+
 	cp.OwnTimestamps = true // a record may have waited for days
 	cp.Done = cmp.Or(cp.Done, f.Source.State().Oldest)
 	f.dropLostRejections(&cp)
@@ -39,7 +41,8 @@ func (f *Forwarder) dropLostRejections(cp *checkpoint.Checkpoint) {
 
 // saveCheckpoint stores the checkpoints durably, and removes the records that are no longer needed. atEnd means that the forwarder has ended.
 func (f *Forwarder) saveCheckpoint(cp checkpoint.Checkpoint, atEnd bool) error {
-	cp.Done, cp.Volatile = f.sent.Load().FirstNeededPosition(&cp), f.traits.Volatile
+	cp.Done = f.sent.Load().FirstNeededPosition(&cp)
+	cp.Volatile = f.traits.Volatile
 	f.recordMissing(&cp, atEnd)
 	return f.Source.Save(cp)
 }
@@ -62,6 +65,7 @@ func (f *Forwarder) MissingPositions() []uint64 {
 	if len(f.lost) == 0 {
 		return missing
 	}
+
 	missing = slices.Concat(f.lost, missing)
 	slices.Sort(missing)
 	return slices.Compact(missing)
@@ -72,14 +76,21 @@ func (f *Forwarder) recordMissing(cp *checkpoint.Checkpoint, atEnd bool) {
 	m := &f.missing
 	m.Lock()
 	defer m.Unlock()
+
 	positions := f.MissingPositions()
-	switch {
-	case len(positions) == 0:
-		m.first, m.positions = 0, nil
-	case positions[0] != m.first:
-		m.first, m.since = positions[0], time.Now()
+	if len(positions) == 0 {
+		m.first = 0
+		m.positions = nil
+		cp.Missing = nil
+		return
 	}
-	if len(positions) > 0 && (atEnd || time.Since(m.since) > missingAfter) {
+
+	if positions[0] != m.first {
+		m.first = positions[0]
+		m.since = time.Now()
+	}
+
+	if atEnd || time.Since(m.since) > missingAfter {
 		if m.positions == nil {
 			f.Logger.Error("records of the journal were skipped because of a bug, please report it: they are kept, and omnibus journal export prints them",
 				"records", len(positions), "topics", f.countByTopic(positions), "first", positions[0])

@@ -88,10 +88,19 @@ type Forwarder struct {
 // outcome stay in the source.
 func (f *Forwarder) Start(ctx context.Context, c Config) error {
 	state := c.Source.State()
-	f.Config, f.ctx, f.traits, f.firstPosition = c, ctx, c.Source.Traits(), state.Next
-	f.closing, f.ended, f.staleBefore = make(chan struct{}), make(chan struct{}), make(map[string]uint64)
-	f.pending, f.retention.Expired, f.retention.Unknown = newPendingRecords(), f.logExpired, f.logUnknownRetention
+	f.Config = c
+	f.ctx = ctx
+	f.traits = c.Source.Traits()
+	f.firstPosition = state.Next
+
+	f.closing = make(chan struct{})
+	f.ended = make(chan struct{})
+	f.staleBefore = make(map[string]uint64)
+	f.pending = newPendingRecords()
+	f.retention.Expired = f.logExpired
+	f.retention.Unknown = f.logUnknownRetention
 	f.refusals.added = make(chan struct{}, 1)
+
 	before, err := f.loadCheckpoint()
 	if err != nil {
 		return err
@@ -100,6 +109,7 @@ func (f *Forwarder) Start(ctx context.Context, c Config) error {
 	f.warnOfReportedLosses(&before)
 	f.lost = slices.DeleteFunc(before.Missing, func(position uint64) bool { return !c.Source.Has(position) })
 	f.sourceComplete = !before.Volatile || !f.traits.Crashed
+
 	f.sent.Store(newProgress(c.Source.State().Oldest)) // the first checkpointer may save its checkpoints before its session is the current one
 	first, err := f.openSession(ctx)
 	if err != nil {
@@ -192,6 +202,7 @@ func (f *Forwarder) WaitReason(topic string) error {
 	if err := cmp.Or(f.Source.State().Err, f.sent.Load().topicBlockedErr(through, topic)); err != nil {
 		return err
 	}
+
 	for _, wait := range through.Metadata.PendingWaits() {
 		if wait.Topic == topic {
 			return wait.Err
@@ -208,7 +219,8 @@ func (f *Forwarder) isClockRejection(err error) bool {
 	return errors.Is(err, kerr.InvalidTimestamp) && !f.Source.State().OwnTimestamps
 }
 
-// markStale has the records that a topic has now sent with the current time. It reports whether the topic is marked for the first time.
+// markStale marks the records that a topic has so far, so that they are sent with the current time. It reports whether the topic is
+// marked for the first time.
 func (f *Forwarder) markStale(topic string) (first bool) {
 	first = f.staleBefore[topic] == 0
 	f.staleBefore[topic] = f.Source.State().Next
@@ -223,7 +235,8 @@ func (f *Forwarder) sendTimestamp(r *journal.Record, position uint64) time.Time 
 	return timestamp.FromMillis(r.Timestamp)
 }
 
-// checkRetention has a timestamp of a delivered record compared with its topic's retention. Without one, that counts from the delivery.
+// checkRetention passes the age of a delivered record to the check of its topic's retention. Without a timestamp, retention counts from
+// the delivery.
 func (f *Forwarder) checkRetention(topic string, millis int64) {
 	if millis != timestamp.NoneMillis {
 		f.retention.Add(topic, time.Since(time.UnixMilli(millis)))

@@ -34,7 +34,10 @@ type pendingRecords struct {
 
 func newPendingRecords() *pendingRecords {
 	return &pendingRecords{
-		rejected: make(map[uint64]bool), unstored: make(map[uint64]Report), overflow: make(map[uint64]bool), topicIndex: make(map[string]int32),
+		rejected:   make(map[uint64]bool),
+		unstored:   make(map[uint64]Report),
+		overflow:   make(map[uint64]bool),
+		topicIndex: make(map[string]int32),
 	}
 }
 
@@ -42,15 +45,24 @@ func newPendingRecords() *pendingRecords {
 func (o *pendingRecords) addLocked(position uint64, w Waiter, delivery weak.Pointer[recordbatch.Result]) {
 	r := run{callback: w.Callback, opaque: w.Labels.Opaque, tag: w.Labels.Tag, delivery: delivery}
 	if w.Callback != nil {
-		var known bool
-		if r.topic, known = o.topicIndex[w.Topic]; !known {
-			topic := strings.Clone(w.Topic)
-			r.topic = int32(len(o.topics))
-			o.topics, o.topicIndex[topic] = append(o.topics, topic), r.topic
-		}
+		r.topic = o.internTopicLocked(w.Topic)
 	}
+
 	o.first = cmp.Or(o.first, position)
 	o.open.add(position, r)
+}
+
+// internTopicLocked returns the index of a topic in o.topics, to which it adds a new topic.
+func (o *pendingRecords) internTopicLocked(name string) int32 {
+	if index, known := o.topicIndex[name]; known {
+		return index
+	}
+
+	topic := strings.Clone(name)
+	index := int32(len(o.topics))
+	o.topics = append(o.topics, topic)
+	o.topicIndex[topic] = index
+	return index
 }
 
 // waiterLocked returns the waiter of an open record. known is false if only the source has the record's tag.
@@ -59,9 +71,11 @@ func (o *pendingRecords) waiterLocked(s slot) (w Waiter, known bool) {
 	if r == nil {
 		return w, false
 	}
+
 	w.Labels = recordbatch.Labels{Tag: r.tag + uint64(s.offset-r.offset)*r.step, Opaque: r.opaque}
 	if r.callback != nil {
-		w.Callback, w.Topic = r.callback, o.topics[r.topic]
+		w.Callback = r.callback
+		w.Topic = o.topics[r.topic]
 	}
 	return w, true
 }
@@ -80,6 +94,7 @@ func (o *pendingRecords) peek(position uint64) (w Waiter, known bool) {
 func (o *pendingRecords) take(position uint64) (w Waiter) {
 	o.Lock()
 	defer o.Unlock()
+
 	delete(o.unstored, position)
 	if s, open := o.open.find(position); open {
 		w, _ = o.waiterLocked(s)
@@ -93,6 +108,7 @@ func (o *pendingRecords) completeBatchLocked(partition int32, b *recordbatch.Bat
 	if len(o.open.chunks) == 0 {
 		return
 	}
+
 	for i := range b.Count() {
 		of := outcome
 		if of.Offset >= 0 {
@@ -107,7 +123,10 @@ func (o *pendingRecords) completeBatchLocked(partition int32, b *recordbatch.Bat
 func (o *pendingRecords) complete(position uint64, partition int32, failure *recordbatch.Failure) (unreported, submitted bool) {
 	o.Lock()
 	defer o.Unlock()
-	unreported = o.completeLocked(position, partition, recordbatch.Outcome{Offset: -1, LogAppendTime: -1, Failure: failure}, false)
+
+	outcome := recordbatch.Outcome{Offset: -1, LogAppendTime: -1, Failure: failure}
+	unreported = o.completeLocked(position, partition, outcome, false)
+
 	s, open := o.open.find(position)
 	return unreported, open && s.isSubmitted()
 }
@@ -119,13 +138,16 @@ func (o *pendingRecords) completeLocked(position uint64, partition int32, outcom
 	if !open || s.isSubmitted() {
 		return false
 	}
-	silent := outcome.Failure == nil
+
+	silent := outcome.Failure == nil // whether there is nothing to report
 	if r := s.run(); r != nil {
 		if result := r.delivery.Value(); result != nil {
 			result.CompleteSingle(partition, outcome)
 		}
-		r.delivery, silent = weak.Pointer[recordbatch.Result]{}, silent && r.callback == nil
+		r.delivery = weak.Pointer[recordbatch.Result]{}
+		silent = silent && r.callback == nil
 	}
+
 	if silent || submitted {
 		o.setSubmittedLocked(s, true)
 	}
@@ -141,17 +163,15 @@ func (o *pendingRecords) setSubmittedLocked(s slot, submitted bool) {
 		return
 	}
 	s.submitted.set(s.offset, submitted)
+
 	for _, f := range o.flushes {
-		switch {
-		case s.position() >= f.before:
-		case submitted:
-			if f.remaining--; f.remaining == 0 {
-				close(f.done)
-			}
-		default:
-			if f.remaining++; f.remaining == 1 {
-				f.done = make(chan struct{})
-			}
+		if s.position() >= f.before {
+			continue
+		}
+		if submitted {
+			f.removeRecord()
+		} else {
+			f.addRecord()
 		}
 	}
 }
@@ -160,6 +180,7 @@ func (o *pendingRecords) setSubmittedLocked(s slot, submitted bool) {
 func (o *pendingRecords) submit(position uint64, to *callbacks.Dispatcher, queue *callbacks.Queue, job callbacks.Job) {
 	o.Lock()
 	defer o.Unlock()
+
 	to.Submit(queue, job)
 	if s, open := o.open.find(position); open {
 		o.setSubmittedLocked(s, true)
@@ -172,10 +193,13 @@ func (o *pendingRecords) submit(position uint64, to *callbacks.Dispatcher, queue
 func (o *pendingRecords) claimRejection(position uint64) (claimed, reported bool) {
 	o.Lock()
 	defer o.Unlock()
+
 	_, open := o.open.find(position)
-	if !open && o.closed && o.first != 0 && position >= o.first {
+	ofThisProcess := o.first != 0 && position >= o.first
+	if !open && o.closed && ofThisProcess {
 		return false, true
 	}
+
 	// A record that is no longer open may still need this: a broker acknowledged it as the duplicate of another process's batch, and
 	// rejected it when it was sent again.
 	if stored, before := o.rejected[position]; before {
@@ -189,6 +213,7 @@ func (o *pendingRecords) claimRejection(position uint64) (claimed, reported bool
 func (o *pendingRecords) markDeadLettered(position uint64, overflow bool) {
 	o.Lock()
 	defer o.Unlock()
+
 	if overflow {
 		o.overflow[position] = true
 	}
@@ -202,11 +227,13 @@ func (o *pendingRecords) markDeadLettered(position uint64, overflow bool) {
 func (o *pendingRecords) deferRejection(position uint64, rejection Report) (late bool) {
 	o.Lock()
 	defer o.Unlock()
+
 	delete(o.rejected, position)
 	s, open := o.open.find(position)
 	if !open {
 		return false
 	}
+
 	if _, before := o.unstored[position]; !before {
 		o.unstored[position] = Report{Partition: rejection.Partition, Failure: rejection.Failure}
 	}
@@ -221,7 +248,8 @@ func (o *pendingRecords) asDeferred(position uint64, r Report) Report {
 	o.Lock()
 	defer o.Unlock()
 	if first, deferred := o.unstored[position]; deferred {
-		r.Partition, r.Failure = first.Partition, first.Failure
+		r.Partition = first.Partition
+		r.Failure = first.Failure
 	}
 	return r
 }
@@ -231,11 +259,14 @@ func (o *pendingRecords) asDeferred(position uint64, r Report) Report {
 func (o *pendingRecords) failRemaining(failureOf func(position uint64) *recordbatch.Failure) (unreported []uint64) {
 	o.Lock()
 	defer o.Unlock()
+
 	o.closed = true
 	for s := range o.open.unsubmitted() {
 		w, _ := o.waiterLocked(s)
 		position := s.position()
-		o.completeLocked(position, -1, recordbatch.Outcome{Offset: -1, LogAppendTime: -1, Failure: failureOf(position)}, w.Callback == nil)
+		outcome := recordbatch.Outcome{Offset: -1, LogAppendTime: -1, Failure: failureOf(position)}
+		o.completeLocked(position, -1, outcome, w.Callback == nil)
+
 		if w.Callback == nil {
 			o.open.remove(s)
 		} else {
@@ -252,13 +283,29 @@ type flushState struct {
 	done      chan struct{} // closed when remaining becomes 0
 }
 
+func (f *flushState) addRecord() {
+	f.remaining++
+	if f.remaining == 1 {
+		f.done = make(chan struct{})
+	}
+}
+
+func (f *flushState) removeRecord() {
+	f.remaining--
+	if f.remaining == 0 {
+		close(f.done)
+	}
+}
+
 // flush waits until the outcomes of all records before a position have been reported.
 func (o *pendingRecords) flush(ctx context.Context, dispatcher *callbacks.Dispatcher, before uint64) error {
 	f := o.beginFlush(before)
 	defer o.endFlush(f)
+
 	for {
 		err := dispatcher.Flush(ctx, func(ctx context.Context) error { return o.waitCallbacksSubmitted(ctx, f) })
-		if _, open := o.flushProgress(f); err != nil || open == 0 { // otherwise a rejection could not be stored, see deferRejection
+		_, open := o.flushProgress(f)
+		if err != nil || open == 0 { // otherwise a rejection could not be stored, see deferRejection
 			return err
 		}
 	}
@@ -267,6 +314,7 @@ func (o *pendingRecords) flush(ctx context.Context, dispatcher *callbacks.Dispat
 func (o *pendingRecords) beginFlush(before uint64) *flushState {
 	o.Lock()
 	defer o.Unlock()
+
 	f := &flushState{before: before, done: make(chan struct{})}
 	for s := range o.open.unsubmitted() {
 		if s.position() < before {

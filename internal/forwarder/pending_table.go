@@ -40,8 +40,10 @@ type chunkBits [chunkPositions / 64]uint64
 func (b *chunkBits) has(i uint16) bool { return b[i/64]&(1<<(i%64)) != 0 }
 
 func (b *chunkBits) set(i uint16, on bool) {
-	if b[i/64] &^= 1 << (i % 64); on {
+	if on {
 		b[i/64] |= 1 << (i % 64)
+	} else {
+		b[i/64] &^= 1 << (i % 64)
 	}
 }
 
@@ -54,13 +56,20 @@ type run struct {
 	offset, count    uint16                           // in the chunk
 }
 
+// hasDelivery reports whether the run refers to a Delivery, even to one that was dropped.
+func (r *run) hasDelivery() bool { return r.delivery != weak.Pointer[recordbatch.Result]{} }
+
 // extend adds the single record of next to the run, if it can.
 func (r *run) extend(next *run) bool {
-	var none weak.Pointer[recordbatch.Result]
-	if r.offset+r.count != next.offset || r.delivery != none || next.delivery != none || r.topic != next.topic ||
-		!recordbatch.SameValue(&r.callback, &next.callback) || !recordbatch.SameValue(&r.opaque, &next.opaque) {
+	adjacent := r.offset+r.count == next.offset
+	if !adjacent || r.hasDelivery() || next.hasDelivery() {
 		return false
 	}
+	sameWaiter := r.topic == next.topic && recordbatch.SameValue(&r.callback, &next.callback) && recordbatch.SameValue(&r.opaque, &next.opaque)
+	if !sameWaiter {
+		return false
+	}
+
 	if r.count == 1 {
 		r.step = next.tag - r.tag
 	}
@@ -89,6 +98,7 @@ func (s slot) run() *run {
 	if i >= len(s.runs) || s.runs[i].offset != s.offset {
 		i, _ = slices.BinarySearchFunc(s.runs, s.offset, func(r run, offset uint16) int { return int(r.offset+r.count-1) - int(offset) })
 	}
+
 	if i == len(s.runs) || s.runs[i].offset > s.offset {
 		return nil
 	}
@@ -101,15 +111,26 @@ func (t *pendingTable) add(position uint64, r run) {
 	if c == nil {
 		c = t.addChunk(position - position%chunkPositions)
 	}
-	r.offset, r.count = uint16(position-c.first), 1
+
+	r.offset = uint16(position - c.first)
+	r.count = 1
 	c.open.set(r.offset, true)
 	c.count++
-	if r.callback == nil && r.opaque == nil && r.delivery == (weak.Pointer[recordbatch.Result]{}) ||
-		len(c.runs) > 0 && c.runs[len(c.runs)-1].extend(&r) {
+
+	hasWaiter := r.callback != nil || r.opaque != nil || r.hasDelivery()
+	if !hasWaiter {
 		return
 	}
+	if len(c.runs) > 0 {
+		extended := c.runs[len(c.runs)-1].extend(&r)
+		if extended {
+			return
+		}
+	}
+
 	c.runs = append(c.runs, r)
-	if t.runs++; t.runs >= max(2*t.swept, sweepRunsMin) {
+	t.runs++
+	if t.runs >= max(2*t.swept, sweepRunsMin) {
 		t.sweep()
 	}
 }
@@ -122,10 +143,14 @@ func (t *pendingTable) addChunk(first uint64) *chunk {
 			c.runs = make([]run, 0, len(t.recent.runs))
 		}
 	}
+	c.first = first
+	t.spare = nil
+
 	if t.chunks == nil {
 		t.chunks = make(map[uint64]*chunk)
 	}
-	c.first, t.chunks[first/chunkPositions], t.recent, t.spare = first, c, c, nil
+	t.chunks[first/chunkPositions] = c
+	t.recent = c
 	return c
 }
 
@@ -140,24 +165,27 @@ func (t *pendingTable) chunkOf(position uint64) *chunk {
 	return c
 }
 
-// sweep frees the runs whose records are finished, or which nobody waits for any more.
+// sweep frees the obsolete runs.
 func (t *pendingTable) sweep() {
 	t.runs = 0
 	for _, c := range t.chunks {
-		c.runs = slices.DeleteFunc(c.runs, func(r run) bool {
-			for i := r.offset; i < r.offset+r.count; i++ {
-				if c.open.has(i) {
-					return r.callback == nil && r.opaque == nil && r.delivery.Value() == nil
-				}
-			}
-			return true
-		})
+		c.runs = slices.DeleteFunc(c.runs, c.isObsolete)
 		if len(c.runs) < cap(c.runs)/2 {
 			c.runs = append([]run(nil), c.runs...)
 		}
 		t.runs += len(c.runs)
 	}
 	t.swept = t.runs
+}
+
+// isObsolete reports whether all records of a run are finished, or nobody waits for them any more.
+func (c *chunk) isObsolete(r run) bool {
+	for i := r.offset; i < r.offset+r.count; i++ {
+		if c.open.has(i) {
+			return r.callback == nil && r.opaque == nil && r.delivery.Value() == nil
+		}
+	}
+	return true
 }
 
 // find returns the record at a position, if it is open.
@@ -170,16 +198,22 @@ func (t *pendingTable) find(position uint64) (s slot, open bool) {
 func (t *pendingTable) remove(s slot) {
 	s.open.set(s.offset, false)
 	s.submitted.set(s.offset, false)
-	if s.count--; s.count > 0 {
+	s.count--
+
+	if s.count > 0 {
 		if r := s.run(); r != nil && r.count == 1 { // its closure may be large
-			r.callback, r.opaque = nil, nil
+			r.callback = nil
+			r.opaque = nil
 		}
 		return
 	}
+
 	delete(t.chunks, s.first/chunkPositions)
 	t.runs -= len(s.runs)
 	clear(s.runs)
-	s.runs, t.recent, t.spare = s.runs[:0], nil, s.chunk
+	s.runs = s.runs[:0]
+	t.recent = nil
+	t.spare = s.chunk
 }
 
 // unsubmitted returns the open records that are not submitted, in order. The loop may remove the current record.

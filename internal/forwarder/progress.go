@@ -61,12 +61,14 @@ func (p *Progress) blockedErr(through *pipeline.Pipeline) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for at, partition := range p.mu.partitions {
-		if partition.open.Load() > 0 {
-			if err := through.PartitionDelayReason(at.Topic, at.Partition); err != nil {
-				return err
-			}
+		if partition.open.Load() <= 0 {
+			continue
+		}
+		if err := through.PartitionDelayReason(at.Topic, at.Partition); err != nil {
+			return err
 		}
 	}
+
 	if len(p.mu.partitions) == 0 {
 		return through.UnreachableError()
 	}
@@ -77,8 +79,10 @@ func (p *Progress) blockedErr(through *pipeline.Pipeline) error {
 func (p *Progress) setTopicErr(topic string, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.mu.topics[topic] = err; err == nil {
+	if err == nil {
 		delete(p.mu.topics, topic)
+	} else {
+		p.mu.topics[topic] = err
 	}
 }
 
@@ -86,25 +90,35 @@ func (p *Progress) setTopicErr(topic string, err error) {
 func (p *Progress) topicBlockedErr(through *pipeline.Pipeline, topic string) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	err := p.mu.topics[topic]
+
+	if err := p.mu.topics[topic]; err != nil {
+		return err
+	}
+
 	for at, partition := range p.mu.partitions {
-		if err == nil && at.Topic == topic && partition.open.Load() > 0 {
-			err = through.PartitionDelayReason(topic, at.Partition)
+		if at.Topic != topic || partition.open.Load() <= 0 {
+			continue
+		}
+		if err := through.PartitionDelayReason(topic, at.Partition); err != nil {
+			return err
 		}
 	}
-	return err
+	return nil
 }
 
 // FirstNeededPosition returns the position before which no record will be sent again once the checkpoints are saved.
 func (p *Progress) FirstNeededPosition(cp *checkpoint.Checkpoint) uint64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	begin := p.next.Load()
 	for at, partition := range p.mu.partitions {
-		if m := cp.Topics[at.Topic].ByPartition[at.Partition]; partition.isAheadOfCheckpoint(&m) {
+		m := cp.Topics[at.Topic].ByPartition[at.Partition]
+		if partition.isAheadOfCheckpoint(&m) {
 			begin = min(begin, m.From)
 		}
 	}
+
 	for _, topic := range cp.Topics {
 		for _, m := range topic.ByPartition {
 			for _, position := range m.Rejected { // they must be stored with the rejected records first
@@ -119,15 +133,23 @@ func (p *Progress) FirstNeededPosition(cp *checkpoint.Checkpoint) uint64 {
 func (p *Progress) AllFinished(cp *checkpoint.Checkpoint, first, last uint64) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
+	inRange := func(position uint64) bool { return first <= position && position <= last }
 	for at, partition := range p.mu.partitions {
 		m := cp.Topics[at.Topic].ByPartition[at.Partition]
-		if m.From <= last && partition.lastPosition() >= first && partition.isAheadOfCheckpoint(&m) ||
-			slices.ContainsFunc(m.Rejected, func(position uint64) bool { return first <= position && position <= last }) {
+		overlaps := m.From <= last && partition.lastPosition() >= first
+		if overlaps && partition.isAheadOfCheckpoint(&m) {
+			return false
+		}
+		if slices.ContainsFunc(m.Rejected, inRange) {
 			return false
 		}
 	}
 	return true
 }
+
+// markAcked records that the log has the record at a position.
+func (p *partitionState) markAcked(position uint64) { p.acked.Store(max(p.acked.Load(), position)) }
 
 // lastPosition returns the position of the last record that was passed on. Its acknowledgement may come before last is set.
 func (p *partitionState) lastPosition() uint64 { return max(p.last.Load(), p.acked.Load()) }
@@ -136,5 +158,10 @@ func (p *partitionState) lastPosition() uint64 { return max(p.last.Load(), p.ack
 // the checkpoint stays before it if it is the partition's last one.
 func (p *partitionState) isAheadOfCheckpoint(m *checkpoint.PartitionCheckpoint) bool {
 	last := p.lastPosition()
-	return last >= m.From && (p.open.Load() > 0 || p.acked.Load() >= m.From || !slices.Contains(m.DeadLettered, last))
+	if last < m.From {
+		return false
+	}
+
+	hasOpenOrAcked := p.open.Load() > 0 || p.acked.Load() >= m.From
+	return hasOpenOrAcked || !slices.Contains(m.DeadLettered, last)
 }

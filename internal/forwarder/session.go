@@ -34,31 +34,48 @@ type session struct {
 // run sends records until the source is closed and all of them have been sent, or until ctx ends.
 func (f *Forwarder) run(ctx context.Context, s *session) {
 	defer close(f.ended)
+
 	for failures := 1; ; failures++ {
 		err := s.run(ctx)
 		if err == nil || ctx.Err() != nil {
 			return
 		}
-		f.lastErr.Store(new(err)) // a copy, because err is reused
+
+		f.lastErr.Store(&err)
 		if _, damaged := errors.AsType[*journal.DamageError](err); damaged {
 			f.Logger.Error("stored records can no longer be sent", "error", err)
 			return
 		}
-		if errors.Is(err, idempotence.ErrLateRequests) && !errors.Is(err, checkpoint.ErrUnconfirmed) || errors.Is(err, checkpoint.ErrRejected) {
+
+		resetBackoff := f.prepareRestart(err)
+		if resetBackoff {
 			failures = 0
-		} else if rejected, ok := errors.AsType[*checkpoint.RejectedError](err); ok && f.isClockRejection(err) {
-			if f.markStale(rejected.Topic) { // many topics must not wait for each other's pauses
-				failures = 0
-			}
-			f.lastErr.Store(new(fmt.Errorf("%s: %w", wrongClockWarning, err)))
-			f.Logger.Error("topic "+rejected.Topic+": "+wrongClockWarning, "error", err) // the log's rate limit is per message
-		} else {
-			f.Logger.Warn("sending restarts, and continues after the last record that Kafka has", "error", err)
 		}
-		if s = f.nextSession(ctx, failures); s == nil {
+		s = f.nextSession(ctx, failures)
+		if s == nil {
 			return
 		}
 	}
+}
+
+// prepareRestart handles the error that has ended a session, and logs it unless it is routine. It reports whether the pauses between
+// sessions begin again with the shortest.
+func (f *Forwarder) prepareRestart(err error) (resetBackoff bool) {
+	lateRequests := errors.Is(err, idempotence.ErrLateRequests) && !errors.Is(err, checkpoint.ErrUnconfirmed)
+	if lateRequests || errors.Is(err, checkpoint.ErrRejected) {
+		return true
+	}
+
+	if rejected, ok := errors.AsType[*checkpoint.RejectedError](err); ok && f.isClockRejection(err) {
+		first := f.markStale(rejected.Topic)
+		f.lastErr.Store(new(fmt.Errorf("%s: %w", wrongClockWarning, err)))
+		// The message names the topic, because the log's rate limit is per message.
+		f.Logger.Error("topic "+rejected.Topic+": "+wrongClockWarning, "error", err)
+		return first // many topics must not wait for each other's pauses
+	}
+
+	f.Logger.Warn("sending restarts, and continues after the last record that Kafka has", "error", err)
+	return false
 }
 
 // nextSession starts the next session after a pause, and retries until it succeeds. It returns nil if ctx ends first.
@@ -67,6 +84,7 @@ func (f *Forwarder) nextSession(ctx context.Context, failures int) *session {
 		if !sleep(ctx, restartPause(failures)) {
 			return nil
 		}
+
 		s, err := f.openSession(ctx)
 		if err == nil {
 			return s
@@ -87,26 +105,25 @@ func (f *Forwarder) openSession(ctx context.Context) (*session, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	state := f.Source.State()
-	s := &session{Forwarder: f, progress: newProgress(state.Oldest), newFrom: state.Next, ending: make(chan struct{}), unsent: new(callbacks.Queue)}
+	s := &session{
+		Forwarder: f,
+		progress:  newProgress(state.Oldest),
+		newFrom:   state.Next,
+		ending:    make(chan struct{}),
+		unsent:    new(callbacks.Queue),
+	}
 	if f.traits.KeepsFinished {
-		s.progress.done, s.saved = cp.Done, checkpoint.NewSavedView(&cp)
+		s.progress.done = cp.Done
+		s.saved = checkpoint.NewSavedView(&cp)
 	}
-	s.checkpointer = checkpoint.NewCheckpointer(cp, s.saveWithRetry)
-	s.checkpointer.SetPartitioner(f.Rule, f.firstPosition)
-	if !f.sourceComplete {
-		s.checkpointer.FenceEarlierProcess(f.firstPosition)
+
+	if err := s.startCheckpointer(cp); err != nil {
+		s.end()
+		return nil, err
 	}
-	if f.traits.Volatile && f.checkpointer.Load() != nil { // the last changes of the previous checkpointer may not have been saved
-		if err := s.checkpointer.Sync(); err != nil {
-			s.end()
-			return nil, err
-		}
-	}
-	s.checkpointer.StopOnRejectionIf(f.isClockRejection)
-	if f.traits.HoldsKeys {
-		s.checkpointer.StopOnRejection()
-	}
+
 	f.sent.Store(s.progress)
 	f.checkpointer.Store(s.checkpointer)
 	s.pipeline = f.Owner.OpenPipeline(ctx, s.checkpointer, f.bufferBytesMin)
@@ -114,29 +131,38 @@ func (f *Forwarder) openSession(ctx context.Context) (*session, error) {
 	return s, nil
 }
 
+// startCheckpointer gives the session a checkpointer that continues from cp. The session has one even after an error.
+func (s *session) startCheckpointer(cp checkpoint.Checkpoint) error {
+	s.checkpointer = checkpoint.NewCheckpointer(cp, s.saveWithRetry)
+	s.checkpointer.SetPartitioner(s.Rule, s.firstPosition)
+	if !s.sourceComplete {
+		s.checkpointer.FenceEarlierProcess(s.firstPosition)
+	}
+
+	if s.traits.Volatile && s.Forwarder.checkpointer.Load() != nil { // the last changes of the previous checkpointer may not have been saved
+		if err := s.checkpointer.Sync(); err != nil {
+			return err
+		}
+	}
+
+	s.checkpointer.StopOnRejectionIf(s.isClockRejection)
+	if s.traits.HoldsKeys {
+		s.checkpointer.StopOnRejection()
+	}
+	return nil
+}
+
 // run sends the records of the source. If it returns an error, another session must take over.
 func (s *session) run(ctx context.Context) error {
 	sending, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	s.checkpointer.OnStop(stop)
-	stopChecking := s.retention.Start(sending, func(ctx context.Context, topic string) (map[string]string, error) {
-		return s.pipeline.TopicSettings(ctx, topic, timestamp.RetentionSettings())
-	})
-	var verifying sync.WaitGroup
-	started, stopVerifying := context.WithCancel(sending)
-	verifying.Go(func() { s.verifyAtStart(started) })
-	if s.Appended {
-		verifying.Go(func() { s.watchSupport(started) })
-	}
-	err := newSourceReader(s).run(sending)
-	if err == nil {
-		err = s.pipeline.Callbacks.Flush(sending, s.pipeline.Sender.Flush)
-	}
-	if err == nil {
-		err = s.checkpointer.WaitConfirmed(sending)
-	}
+
+	stopChecking := s.retention.Start(sending, s.retentionSettings)
+	stopVerifying := s.startVerifying(sending)
+	err := s.sendAll(sending)
 	stopVerifying()
-	verifying.Wait()
+
 	if err == nil {
 		s.verifyAtEnd(sending)
 	} else {
@@ -144,16 +170,52 @@ func (s *session) run(ctx context.Context) error {
 	}
 	s.reportSuspected()
 	stopChecking()
+
 	s.pipeline.Close(sending, s.Interrupted) // immediately, if sending has ended
 	if s.progress.pendingRecords() == 0 {
 		s.checkpointer.MarkFinished()
 	}
 	s.end()
+
 	stopped := s.checkpointer.Err()
-	if stopped == nil || err == nil && syserr.IsDiskFull(stopped) { // all was sent; the next process will detect that
+	switch {
+	case stopped == nil:
 		return err
+	case err == nil && syserr.IsDiskFull(stopped): // all was sent; the next process will detect that
+		return nil
 	}
 	return stopped
+}
+
+func (s *session) retentionSettings(ctx context.Context, topic string) (map[string]string, error) {
+	return s.pipeline.TopicSettings(ctx, topic, timestamp.RetentionSettings())
+}
+
+// startVerifying starts the checks of the cluster that run beside the sending. stop ends them, and waits for that.
+func (s *session) startVerifying(ctx context.Context) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+
+	var verifying sync.WaitGroup
+	verifying.Go(func() { s.verifyAtStart(ctx) })
+	if s.Appended {
+		verifying.Go(func() { s.watchSupport(ctx) })
+	}
+
+	return func() {
+		cancel()
+		verifying.Wait()
+	}
+}
+
+// sendAll passes on records until the source is closed, and then waits until all of them are confirmed.
+func (s *session) sendAll(ctx context.Context) error {
+	if err := newSourceReader(s).run(ctx); err != nil {
+		return err
+	}
+	if err := s.pipeline.Callbacks.Flush(ctx, s.pipeline.Sender.Flush); err != nil {
+		return err
+	}
+	return s.checkpointer.WaitConfirmed(ctx)
 }
 
 // end saves the checkpoints for the last time.
@@ -179,14 +241,16 @@ func (f *Forwarder) allowResend(doubt *checkpoint.InDoubtError) bool {
 // recordWaitReason records why records of a topic wait.
 func (f *Forwarder) recordWaitReason(topic string, err error, log bool) {
 	args := []any{"topic", topic, "error", err}
-	switch doubt, ok := errors.AsType[*checkpoint.InDoubtError](err); {
-	case ok && doubt.Cluster != nil:
+	doubt, inDoubt := errors.AsType[*checkpoint.InDoubtError](err)
+	switch {
+	case inDoubt && doubt.Cluster != nil:
 		args = append(args, "option", f.traits.ResendOption)
 		err = fmt.Errorf("%w; check the brokers' address, or send the records here with %s", err, f.traits.ResendOption)
-	case ok:
+	case inDoubt:
 		args = append(args, "partitions", doubt.PartitionNumbers(), "option", f.traits.ResendOption)
 		err = fmt.Errorf("%w; %s resends its records, which may duplicate some of them", err, f.traits.ResendOption)
 	}
+
 	f.lastErr.Store(&err)
 	f.sent.Load().setTopicErr(topic, err)
 	if log {
@@ -210,6 +274,7 @@ func (s *session) saveWithRetry(cp checkpoint.Checkpoint) error {
 		if !syserr.IsDiskFull(err) {
 			return err
 		}
+
 		s.Logger.Warn("cannot save the journal's checkpoint, so some of its records are waiting", "error", err)
 		select {
 		case <-time.After(saveRetryPause):

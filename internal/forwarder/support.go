@@ -96,7 +96,8 @@ func (f *Forwarder) recordSupport(topic string, err error) {
 		return
 	}
 
-	if changed := f.refusals.set(topic, err); changed && refused {
+	changed := f.refusals.set(topic, err)
+	if changed && refused {
 		select {
 		case f.refusals.added <- struct{}{}:
 		default:
@@ -108,7 +109,8 @@ func (f *Forwarder) recordSupport(topic string, err error) {
 // granted and brokers are upgraded.
 func (s *session) watchSupport(ctx context.Context) {
 	if !s.brokersChecked {
-		s.brokersChecked = s.checkSupport(ctx, s.pipeline, AllTopics) == nil
+		err := s.checkSupport(ctx, s.pipeline, AllTopics)
+		s.brokersChecked = err == nil
 	}
 
 	for round := 1; ; round++ {

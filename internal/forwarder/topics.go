@@ -61,16 +61,29 @@ type partitionState struct {
 func (r *sourceReader) checkPartitionCounts() error {
 	for _, t := range r.active {
 		t.active = false
-		if route := r.pipeline.CachedRoute(t.name); t.ready && route != nil {
-			if count := int32(len(route.Topic.CurrentPartitions())); count > t.cursor.PartitionCount() {
-				if err := r.usePartitions(t, t.cursor, r.Source.State().Next, count); err != nil {
-					return err
-				}
-				r.reportGrowth(t)
-			}
+		if err := r.useAddedPartitions(t); err != nil {
+			return err
 		}
 	}
 	r.active = r.active[:0]
+	return nil
+}
+
+// useAddedPartitions distributes the future records of a topic over all partitions that the pipeline knows, if it has grown.
+func (r *sourceReader) useAddedPartitions(t *topicState) error {
+	route := r.pipeline.CachedRoute(t.name)
+	if !t.ready || route == nil {
+		return nil
+	}
+	count := int32(len(route.Topic.CurrentPartitions()))
+	if count <= t.cursor.PartitionCount() {
+		return nil
+	}
+
+	if err := r.usePartitions(t, t.cursor, r.Source.State().Next, count); err != nil {
+		return err
+	}
+	r.reportGrowth(t)
 	return nil
 }
 
@@ -97,14 +110,20 @@ func (r *sourceReader) topic(ctx context.Context, name string, position uint64) 
 	t := r.topics[name]
 	if t == nil {
 		t = &topicState{
-			name: name, checkpoint: r.checkpointer.Topic(name), recovered: make(chan struct{}), partitions: make(map[int32]*partitionState),
+			name:       name,
+			checkpoint: r.checkpointer.Topic(name),
+			recovered:  make(chan struct{}),
+			partitions: make(map[int32]*partitionState),
 		}
 		r.topics[name] = t
 		r.recovering.Go(func() { r.recoverTopic(ctx, name, t, position) })
 	}
+
 	if !t.active {
-		t.active, r.active = true, append(r.active, t)
+		t.active = true
+		r.active = append(r.active, t)
 	}
+
 	if !t.ready {
 		select {
 		case <-t.recovered:
@@ -117,20 +136,9 @@ func (r *sourceReader) topic(ctx context.Context, name string, position uint64) 
 
 // recoverTopic determines which records of a topic were already sent, and retries until it succeeds. Its records before first are finished.
 func (r *sourceReader) recoverTopic(ctx context.Context, name string, t *topicState, first uint64) {
-	noted := false
+	hasWaitReason := false
 	for failures := 1; ; failures++ {
-		cursor, err := t.checkpoint.RecoverOrResend(ctx, func(doubt *checkpoint.InDoubtError) bool {
-			if ctx.Err() != nil {
-				return false
-			}
-			r.reportLossesInDoubt(doubt)
-			doubt.RemapFrom = max(doubt.RemapFrom, first)
-			return r.allowResend(doubt)
-		})
-		r.recordSupport(name, err)
-		if err == nil && cursor.RecoveredPartitionCount() > cursor.PartitionCount() {
-			err = r.usePartitions(t, cursor, r.newFrom, cursor.RecoveredPartitionCount())
-		}
+		cursor, err := r.recoverCursor(ctx, name, t, first)
 		if err == nil {
 			cursor.Vanished = r.Source.CountLost
 			t.cursor = cursor
@@ -141,17 +149,48 @@ func (r *sourceReader) recoverTopic(ctx context.Context, name string, t *topicSt
 		if ctx.Err() != nil {
 			return
 		}
+
 		if !t.all.caughtUp.Load() {
-			noted = true
+			hasWaitReason = true
 			r.recordWaitReason(name, err, true)
-		} else if noted {
-			noted = false
+		} else if hasWaitReason {
+			hasWaitReason = false
 			r.clearWaitReason(name)
 		}
+
 		if !sleep(ctx, restartPause(failures)) {
 			return
 		}
 	}
+}
+
+// recoverCursor is one attempt of recoverTopic.
+func (r *sourceReader) recoverCursor(ctx context.Context, name string, t *topicState, first uint64) (*checkpoint.Cursor, error) {
+	resend := func(doubt *checkpoint.InDoubtError) bool { return r.prepareResend(ctx, doubt, first) }
+	cursor, err := t.checkpoint.RecoverOrResend(ctx, resend)
+	r.recordSupport(name, err)
+	if err != nil {
+		return nil, err
+	}
+
+	if count := cursor.RecoveredPartitionCount(); count > cursor.PartitionCount() {
+		if err := r.usePartitions(t, cursor, r.newFrom, count); err != nil {
+			return nil, err
+		}
+	}
+	return cursor, nil
+}
+
+// prepareResend handles a doubt that the recovery of a topic has found, and reports whether its records are to be sent again. Those
+// before first are finished, so they keep their partitions.
+func (r *sourceReader) prepareResend(ctx context.Context, doubt *checkpoint.InDoubtError, first uint64) (resend bool) {
+	if ctx.Err() != nil {
+		return false
+	}
+
+	r.reportLossesInDoubt(doubt)
+	doubt.RemapFrom = max(doubt.RemapFrom, first)
+	return r.allowResend(doubt)
 }
 
 // waitsForNewPartition reports whether a record has to wait for its partition, which may have been added recently.
@@ -159,6 +198,7 @@ func (r *sourceReader) waitsForNewPartition(p *partitionState, route *pipeline.R
 	if route == nil || int(number) < len(route.Topic.CurrentPartitions()) {
 		return false
 	}
+
 	if p.missingSince.IsZero() {
 		p.missingSince = time.Now()
 	}
@@ -167,16 +207,18 @@ func (r *sourceReader) waitsForNewPartition(p *partitionState, route *pipeline.R
 }
 
 func (r *sourceReader) partition(t *topicState, topic string, number int32) *partitionState {
-	p := t.partitions[number]
-	if p == nil {
-		from := t.cursor.PartitionStartPosition(number)
-		life := journal.Generation(from)
-		p = &partitionState{generation: life, checkpointGeneration: life, savedFrom: from}
-		t.partitions[number] = p
-		r.progress.mu.Lock()
-		defer r.progress.mu.Unlock()
-		r.progress.mu.partitions[broker.TopicPartition{Topic: topic, Partition: number}] = p
+	if p := t.partitions[number]; p != nil {
+		return p
 	}
+
+	from := t.cursor.PartitionStartPosition(number)
+	generation := journal.Generation(from)
+	p := &partitionState{generation: generation, checkpointGeneration: generation, savedFrom: from}
+	t.partitions[number] = p
+
+	r.progress.mu.Lock()
+	defer r.progress.mu.Unlock()
+	r.progress.mu.partitions[broker.TopicPartition{Topic: topic, Partition: number}] = p
 	return p
 }
 
@@ -185,6 +227,7 @@ func (s *session) partitionOf(t *topicState, record *journal.Record, position ui
 	if record.Partition >= 0 {
 		return record.Partition
 	}
+
 	if !t.hasPlaced {
 		t.hasPlaced = true
 		s.reportGrowth(t)
@@ -199,14 +242,21 @@ func (r *sourceReader) isPreviousMappingDrained(t *topicState, position uint64) 
 	if from <= t.settled {
 		return true
 	}
-	if r.lagging[&t.all] && t.all.next < from {
+
+	if r.lagsBefore(&t.all, from) {
 		return false
 	}
 	for _, p := range t.partitions {
-		if p.open.Load() > 0 || r.lagging[p] && p.next < from {
+		if p.open.Load() > 0 || r.lagsBefore(p, from) {
 			return false
 		}
 	}
+
 	t.settled = from
 	return true
+}
+
+// lagsBefore reports whether a partition is behind, and continues before a position.
+func (r *sourceReader) lagsBefore(p *partitionState, position uint64) bool {
+	return r.lagging[p] && p.next < position
 }

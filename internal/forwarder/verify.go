@@ -30,16 +30,25 @@ func (s *session) verifyAtStart(ctx context.Context) {
 	if s.pipeline.Metadata.WaitReady(ctx) != nil {
 		return
 	}
-	if other, ok := errors.AsType[*checkpoint.OtherClusterError](s.checkpointer.CheckCluster(ctx)); ok && !s.allowMove(other) {
+
+	err := s.checkpointer.CheckCluster(ctx)
+	if other, ok := errors.AsType[*checkpoint.OtherClusterError](err); ok && !s.allowMove(other) {
 		s.Logger.Error("no records are sent to this cluster: check the brokers' address", "error", other, "option", s.traits.ResendOption)
 		return
 	}
+
+	backoff := broker.Backoff{Min: time.Second, Max: verifyPauseMax}
 	for failures := 1; !s.verified; failures++ {
 		err := s.verify(ctx, verifyPauseMax)
-		if s.verified = err == nil; failures == verifyFailuresLogged && err != nil && ctx.Err() == nil {
+		if err == nil {
+			s.verified = true
+			return
+		}
+
+		if failures == verifyFailuresLogged && ctx.Err() == nil {
 			s.Logger.Warn(unverifiedWarning+": retrying", "error", err)
 		}
-		if err != nil && !sleep(ctx, broker.Backoff{Min: time.Second, Max: verifyPauseMax}.After(failures, .5)) {
+		if !sleep(ctx, backoff.After(failures, .5)) {
 			return
 		}
 	}
@@ -50,6 +59,7 @@ func (s *session) verifyAtEnd(ctx context.Context) {
 	bounded, cancel := context.WithTimeout(ctx, verifyTimeout)
 	defer cancel()
 	s.pipeline.Sender.WaitVerified(bounded)
+
 	if err := s.verify(ctx, verifyTimeout); err != nil && ctx.Err() == nil {
 		s.Logger.Warn(unverifiedWarning+": the next start tries again", "error", err)
 	}
@@ -57,46 +67,62 @@ func (s *session) verifyAtEnd(ctx context.Context) {
 
 // verify reports the partitions that lack their last acknowledged record in two attempts, see checkpoint.StaleLeaderMax.
 func (s *session) verify(ctx context.Context, timeout time.Duration) error {
-	find := func() ([]checkpoint.Loss, error) {
-		ctx, cancel := context.WithTimeout(ctx, timeout)
-		defer cancel()
-		losses, err := s.checkpointer.FindLosses(ctx)
-		if other, ok := errors.AsType[*checkpoint.OtherClusterError](err); ok && s.allowMove(other) {
-			return nil, nil // nothing was sent to this cluster before
-		}
-		return s.reportReusedIDs(losses), err
-	}
-	suspected, err := find()
+	suspected, err := s.findLosses(ctx, timeout)
 	if len(suspected) > 0 || err == nil {
 		s.suspected = suspected
 	}
 	if len(suspected) == 0 {
 		return err
 	}
+
 	if !sleep(ctx, checkpoint.StaleLeaderMax) {
 		return context.Cause(ctx)
 	}
-	losses, err := find()
-	confirmed := slices.DeleteFunc(losses, func(loss checkpoint.Loss) bool { return !slices.Contains(suspected, loss) })
-	s.suspected = slices.DeleteFunc(suspected, func(loss checkpoint.Loss) bool { return err == nil || slices.Contains(confirmed, loss) })
+
+	losses, err := s.findLosses(ctx, timeout)
+	isNew := func(loss checkpoint.Loss) bool { return !slices.Contains(suspected, loss) }
+	confirmed := slices.DeleteFunc(losses, isNew)
+
+	// After an error, a loss that was not found again stays suspected.
+	isDecided := func(loss checkpoint.Loss) bool { return err == nil || slices.Contains(confirmed, loss) }
+	s.suspected = slices.DeleteFunc(suspected, isDecided)
+
 	s.reportConfirmed(confirmed)
 	return err
 }
 
+// findLosses is one attempt of verify. It returns the losses that need a second one, and reports the others.
+func (s *session) findLosses(ctx context.Context, timeout time.Duration) ([]checkpoint.Loss, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+
+	losses, err := s.checkpointer.FindLosses(ctx)
+	if other, ok := errors.AsType[*checkpoint.OtherClusterError](err); ok && s.allowMove(other) {
+		return nil, nil // nothing was sent to this cluster before
+	}
+	return s.reportReusedIDs(losses), err
+}
+
 // reportConfirmed reports losses. A deleted topic counts as one only if this process has sent to it: otherwise it was probably retired.
 func (s *session) reportConfirmed(losses []checkpoint.Loss) {
-	topics, warned := s.checkpointer.Checkpoint().Topics, make(map[string]bool)
+	topics := s.checkpointer.Checkpoint().Topics
+	warned := make(map[string]bool)
 	for _, loss := range losses {
-		if loss.Cause == checkpoint.TopicGone && !warned[loss.Topic] {
+		if loss.Cause != checkpoint.TopicGone {
+			s.reportLoss(loss.Topic, loss.Partition, loss.LostRange)
+			continue
+		}
+
+		if !warned[loss.Topic] {
 			warned[loss.Topic] = true
 			s.Logger.Warn("topic " + loss.Topic + ": it was deleted or recreated: the records sent earlier are not there")
 		}
-		if loss.Cause != checkpoint.TopicGone || topics[loss.Topic].ByPartition[loss.Partition].From > s.firstPosition {
+
+		sentByThisProcess := topics[loss.Topic].ByPartition[loss.Partition].From > s.firstPosition
+		if sentByThisProcess {
 			s.reportLoss(loss.Topic, loss.Partition, loss.LostRange)
 		}
-		if loss.Cause == checkpoint.TopicGone {
-			s.checkpointer.Topic(loss.Topic).MarkTopicGone(loss.Partition, loss.To)
-		}
+		s.checkpointer.Topic(loss.Topic).MarkTopicGone(loss.Partition, loss.To)
 	}
 }
 
@@ -139,7 +165,8 @@ func (s *session) reportLossesInDoubt(doubt *checkpoint.InDoubtError) {
 
 // reportLoss reports a loss, unless this process or an earlier one has done so.
 func (s *session) reportLoss(topic string, partition int32, loss idempotence.LostRange) {
-	if s.checkpointer.Topic(topic).MarkLossReported(partition, loss) {
+	first := s.checkpointer.Topic(topic).MarkLossReported(partition, loss)
+	if first {
 		s.pipeline.Sender.ReportLoss(topic, partition, loss)
 	}
 }
@@ -159,6 +186,7 @@ func (s *session) allowMove(other *checkpoint.OtherClusterError) bool {
 	if !s.traits.Resend {
 		return false
 	}
+
 	s.Logger.WarnContext(ratelog.Unlimited(), "records go to this cluster from now on, and earlier ones are not sent again",
 		"error", other, "option", s.traits.ResendOption)
 	s.checkpointer.MoveToCluster(other)
