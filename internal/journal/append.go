@@ -53,11 +53,16 @@ func (e *FullError) Error() string {
 // CheckSize returns an error if a group is so large that the log may never have room for it.
 func (l *Log) CheckSize(g RecordGroup) error {
 	size, err := g.maxFrameSize()
-	if limit := l.options.BytesMax / 2; err == nil && limit > 0 && int64(size) > limit {
+	if err != nil {
+		return err
+	}
+
+	limit := l.options.BytesMax / 2
+	if limit > 0 && int64(size) > limit {
 		return fmt.Errorf("the records need up to %d bytes, more than half of the journal's BytesMax (%d): store fewer at a time, "+
 			"or raise it", size, l.options.BytesMax)
 	}
-	return err
+	return nil
 }
 
 // AppendGroup adds a group and returns the position of its first record. Positions begin at 1. It keeps no reference to the group. It
@@ -65,7 +70,8 @@ func (l *Log) CheckSize(g RecordGroup) error {
 // given a note, because it may never write the group.
 func (l *Log) AppendGroup(ctx context.Context, g RecordGroup) (first uint64, err error) {
 	for {
-		if first, err = l.TryAppendGroup(g); !errors.Is(err, ErrWouldBlock) {
+		first, err = l.TryAppendGroup(g)
+		if !errors.Is(err, ErrWouldBlock) {
 			return first, err
 		}
 		if err := l.WaitForSpace(ctx, g); err != nil {
@@ -80,6 +86,7 @@ func (l *Log) TryAppendGroup(g RecordGroup) (first uint64, err error) {
 	if err != nil {
 		return 0, err
 	}
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if err := l.appendErrLocked(g, int64(size)); err != nil {
@@ -128,6 +135,7 @@ func (l *Log) appendErrLocked(g RecordGroup, size int64) error {
 	if full == nil {
 		return nil
 	}
+
 	if len(l.mu.segments) == 1 && !l.mu.needsRoll { // the only segment cannot be removed while it is being written
 		l.mu.needsRoll = true
 		l.wakeWriter()
@@ -139,7 +147,9 @@ func (l *Log) appendErrLocked(g RecordGroup, size int64) error {
 func (l *Log) appendLocked(g RecordGroup, size int) (first uint64) {
 	first = l.mu.next
 	b := l.mu.tail.blockFor(size, first, l.mu.synced)
-	before := b.used
+	usedBefore := b.used
+
+	// Continue the open frame, or begin one.
 	n := len(l.mu.frames)
 	if n > 0 && (l.mu.frames[n-1].block != b || g.Note != nil) {
 		l.closeFrameLocked(&l.mu.frames[n-1])
@@ -152,22 +162,28 @@ func (l *Log) appendLocked(g RecordGroup, size int) (first uint64) {
 		}
 		n++
 	}
+	f := &l.mu.frames[n-1]
+
 	encoded := b.memory[:b.used]
 	if g.Note != nil {
-		l.mu.frames[n-1].note = new(*g.Note) // a copy, so that the group's records can stay on the caller's stack
+		f.note = new(*g.Note) // a copy, so that the group's records can stay on the caller's stack
 		encoded = appendNote(encoded, g.Note)
 		l.mu.unsyncedNotes[g.Note.Name] = first
 	}
 	for i := range g.Records {
 		encoded = appendRecord(encoded, &g.Records[i])
 	}
+
 	l.mu.next += uint64(len(g.Records))
-	b.used, b.last = len(encoded), l.mu.next-1
-	f := &l.mu.frames[n-1]
+	b.used = len(encoded)
+	b.last = l.mu.next - 1
 	f.end = b.used
 	f.count += uint32(len(g.Records))
-	l.mu.unsynced += int64(b.used - before)
-	l.mu.bytes += int64(b.used - before)
+
+	added := int64(b.used - usedBefore)
+	l.mu.unsynced += added
+	l.mu.bytes += added
+
 	if l.options.spills() {
 		l.mu.appended.broadcast()
 		if l.nearMemoryLimitLocked() {
@@ -182,12 +198,14 @@ func (l *Log) closeFrameLocked(f *frame) {
 	if f.closed {
 		return
 	}
+
 	f.closed = true
 	h := frameHeader{kind: recordsFrame, count: f.count, first: f.first}
 	if f.note != nil {
 		h.kind = groupFrame
 	}
 	putBodyFields(f.bytes(), h)
+
 	if l.options.spills() {
 		f.block.ready = f.end
 	}
@@ -195,7 +213,9 @@ func (l *Log) closeFrameLocked(f *frame) {
 
 // readableBytesLocked returns how many bytes of a block readers may read.
 func (l *Log) readableBytesLocked(b *block) int {
-	if n := len(l.mu.frames); l.options.spills() && n > 0 && l.mu.frames[n-1].block == b {
+	n := len(l.mu.frames)
+	hasLastFrame := n > 0 && l.mu.frames[n-1].block == b
+	if l.options.spills() && hasLastFrame {
 		l.closeFrameLocked(&l.mu.frames[n-1])
 	}
 	return b.ready

@@ -62,7 +62,10 @@ func (t *memoryTail) blockFor(size int, position, synced uint64) *block {
 	}
 	ordinary := int(min(blockBytesMax, t.bytesMax/4))
 	b := t.allocBlock(max(size, ordinary), ordinary, synced)
-	b.used, b.ready, b.first = 0, 0, position
+	b.used = 0
+	b.ready = 0
+	b.first = position
+
 	t.blocks = append(t.blocks, b)
 	t.bytes += int64(len(b.memory))
 	return b
@@ -73,10 +76,15 @@ func (t *memoryTail) allocBlock(size, ordinary int, synced uint64) *block {
 	var free *block
 	gone := 0
 	for _, b := range t.blocks {
+		need := t.bytes + int64(size)
+		fitsInCache := need <= t.cacheMax
 		// Beyond cacheMax one block is reused, and the others stay: the disk may soon be behind again.
-		if need := t.bytes + int64(size); need <= t.cacheMax || need <= t.bytesMax && free != nil || b.last > synced {
+		canReuse := need <= t.bytesMax && free != nil
+		isUnsynced := b.last > synced
+		if fitsInCache || canReuse || isUnsynced {
 			break
 		}
+
 		t.bytes -= int64(len(b.memory))
 		gone++
 		if b.readers == 0 && len(b.memory) == ordinary {
@@ -84,6 +92,7 @@ func (t *memoryTail) allocBlock(size, ordinary int, synced uint64) *block {
 		}
 	}
 	t.blocks = slices.Delete(t.blocks, 0, gone)
+
 	if free == nil || size != ordinary {
 		free = &block{memory: make([]byte, size)}
 	}

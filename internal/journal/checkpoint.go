@@ -17,11 +17,16 @@ const (
 
 // storeCheckpoint replaces the checkpoint file.
 func storeCheckpoint(d folder, state []byte) error {
-	b := appendFileMagic(make([]byte, 0, checkpointHeaderBytes+len(state)), checkpointMagic, oldestReader)
+	b := make([]byte, 0, checkpointHeaderBytes+len(state))
+	b = appendFileMagic(b, checkpointMagic, oldestReader)
 	b = binary.LittleEndian.AppendUint32(b, crc32.Checksum(state, castagnoli))
 	b = append(b, state...)
+
 	const next = checkpointName + ".next"
-	if err := d.withFile(next, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, func(f File, _ int64) error { return writeAndSync(f, b, 0) }); err != nil {
+	err := d.withFile(next, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, func(f File, _ int64) error {
+		return writeAndSync(f, b, 0)
+	})
+	if err != nil {
 		return err
 	}
 	return d.install(next, checkpointName)
@@ -33,12 +38,16 @@ func loadCheckpoint(d folder) ([]byte, error) {
 	if b == nil || err != nil {
 		return nil, withDiskErrorHint(err)
 	}
-	path, err := d.path(checkpointName), checkFileMagic(b, checkpointMagic)
+
+	path := d.path(checkpointName)
+	err = checkFileMagic(b, checkpointMagic)
 	if err != nil && !errors.Is(err, errInvalidHeader) {
 		return nil, annotateError(path, err)
 	}
-	if err != nil || len(b) < checkpointHeaderBytes ||
-		crc32.Checksum(b[checkpointHeaderBytes:], castagnoli) != binary.LittleEndian.Uint32(b[prefaceBytes:]) {
+
+	hasHeader := err == nil && len(b) >= checkpointHeaderBytes
+	isIntact := hasHeader && crc32.Checksum(b[checkpointHeaderBytes:], castagnoli) == binary.LittleEndian.Uint32(b[prefaceBytes:])
+	if !isIntact {
 		return nil, fmt.Errorf("journal: %s is damaged: move it away to continue; records that were already sent will be sent again", path)
 	}
 	return b[checkpointHeaderBytes:], nil
@@ -54,25 +63,30 @@ func (l *Log) Checkpoint() []byte {
 // SaveCheckpoint saves a small state of the caller, in place of the previous one. After a crash, either the old or the new state is
 // there.
 func (l *Log) SaveCheckpoint(state []byte) error {
-	return withDiskErrorHint(l.spare.withReserve(func() error { return l.saveCheckpoint(state) }))
+	err := l.spare.withReserve(func() error { return l.saveCheckpoint(state) })
+	return withDiskErrorHint(err)
 }
 
 func (l *Log) saveCheckpoint(state []byte) error {
 	l.files.Lock()
 	defer l.files.Unlock()
+
 	l.mu.Lock()
 	closed := l.mu.closed
 	l.mu.Unlock()
 	if closed {
 		return ErrClosed
 	}
+
 	err := storeCheckpoint(l.folder, state)
 	if err != nil {
 		err = fmt.Errorf("save the checkpoint: %w", err)
 	}
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.mu.checkpointErr = err; err == nil {
+	l.mu.checkpointErr = err
+	if err == nil {
 		l.mu.checkpoint = slices.Clone(state)
 	}
 	return err
@@ -86,18 +100,27 @@ func (l *Log) Save(checkpoint []byte, before uint64) error {
 	if err := l.SaveCheckpoint(listed.addTo(checkpoint)); err != nil {
 		return err
 	}
+
 	l.mu.Lock()
-	l.mu.serial, l.mu.done = listed.Serial, listed.Done
+	l.mu.serial = listed.Serial
+	l.mu.done = listed.Done
 	if before >= l.mu.next { // a busy log keeps its blocks, to reuse them
 		l.mu.tail.shrink(l.mu.synced)
 	}
 	l.mu.Unlock()
+
 	l.end.checkpointSaved(listed.End - 1)
 	if listed.Marker != l.end.times() { // the marker was just created
 		return l.Save(checkpoint, before)
 	}
+
 	l.setCheckpointPosition(before)
-	before = l.removablePosition(before)
+	removable := l.removablePosition(before)
+	return l.removeSegmentsBefore(segments, removable)
+}
+
+// removeSegmentsBefore removes those of the segments that end before a position, except the last one.
+func (l *Log) removeSegmentsBefore(segments []*segment, before uint64) error {
 	for _, s := range segments[:len(segments)-1] {
 		if s.last >= before {
 			break
@@ -113,17 +136,30 @@ func (l *Log) Save(checkpoint []byte, before uint64) error {
 func (l *Log) buildManifest(before uint64) (manifest, []*segment) {
 	process, inherited := l.end.owner()
 	marker := l.end.times()
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	v := manifest{Serial: l.mu.serial + 1, Done: max(l.mu.done, before), Holes: l.holes, Notes: l.notes.through.Load(), Refused: l.mu.refused}
-	v.Process, v.Inherited, v.Marker = process, inherited, marker
+
+	v := manifest{
+		Serial:    l.mu.serial + 1,
+		Done:      max(l.mu.done, before),
+		Notes:     l.notes.through.Load(),
+		Refused:   l.mu.refused,
+		Process:   process,
+		Inherited: inherited,
+		Marker:    marker,
+		Holes:     l.holes,
+	}
 	for _, s := range l.mu.segments {
 		v.End = s.last + 1
-		switch n := len(v.Spans); {
-		case s.last < max(s.first, v.Done):
-		case n > 0 && v.Spans[n-1][1]+1 == s.first:
+		if s.last < max(s.first, v.Done) { // it is empty, or not needed
+			continue
+		}
+
+		n := len(v.Spans)
+		if n > 0 && v.Spans[n-1][1]+1 == s.first {
 			v.Spans[n-1][1] = s.last
-		default:
+		} else {
 			v.Spans = append(v.Spans, [2]uint64{s.first, s.last})
 		}
 	}
@@ -140,8 +176,11 @@ func (l *Log) pendingLocked(before uint64) iter.Seq[uint64] {
 			if held.first >= before {
 				return
 			}
-			for at, end := held.first, min(held.last+1, before); at < end; at++ {
-				if at = l.completed.FirstIncomplete(at, end); at < end && !yield(at) {
+
+			end := min(held.last+1, before)
+			for at := held.first; at < end; at++ {
+				at = l.completed.FirstIncomplete(at, end)
+				if at < end && !yield(at) {
 					return
 				}
 			}
@@ -157,6 +196,7 @@ func (l *Log) removablePosition(before uint64) uint64 {
 	if before <= l.mu.proven { // the set may have forgotten these outcomes
 		return before
 	}
+
 	l.mu.claimed = max(l.mu.claimed, before)
 	for position := range l.pendingLocked(before) {
 		l.mu.proven = position
@@ -188,10 +228,12 @@ func (l *Log) MissingPositions() (positions []uint64) {
 	if l.removablePosition(claimed) == claimed {
 		return nil
 	}
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for position := range l.pendingLocked(l.mu.claimed) {
-		if positions = append(positions, position); len(positions) == MissingMax {
+		positions = append(positions, position)
+		if len(positions) == MissingMax {
 			break
 		}
 	}
@@ -212,17 +254,22 @@ func (l *Log) removeSegment(s *segment) error {
 
 // recycle makes a segment's file the spare file. The caller holds the files lock and the segment's.
 func (l *Log) recycle(s *segment) error {
-	err := l.spare.recycleLocked(s, func() {
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		if !s.removed {
-			s.removed = true
-			l.mu.segments = slices.DeleteFunc(l.mu.segments, func(other *segment) bool { return other == s })
-			l.mu.bytes -= s.bytes
-		}
-	})
+	err := l.spare.recycleLocked(s, func() { l.forgetSegment(s) })
 	if err == nil {
 		wake(l.retry)
 	}
 	return err
+}
+
+// forgetSegment takes a segment out of the log, unless a compaction has done so.
+func (l *Log) forgetSegment(s *segment) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if s.removed {
+		return
+	}
+
+	s.removed = true
+	l.mu.segments = slices.DeleteFunc(l.mu.segments, func(other *segment) bool { return other == s })
+	l.mu.bytes -= s.bytes
 }

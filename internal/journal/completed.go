@@ -39,13 +39,15 @@ func (t *CompletedSet) chunkLocked(position uint64) *completedChunk {
 	if t.last != nil && t.lastAt == at {
 		return t.last
 	}
+
 	if t.chunks == nil {
 		t.chunks = make(map[uint64]*completedChunk)
 	}
 	if t.chunks[at] == nil {
 		t.chunks[at] = new(completedChunk)
 	}
-	t.last, t.lastAt = t.chunks[at], at
+	t.last = t.chunks[at]
+	t.lastAt = at
 	return t.last
 }
 
@@ -65,14 +67,19 @@ func (t *CompletedSet) hasLocked(position uint64) bool {
 func (t *CompletedSet) FirstIncomplete(from, before uint64) uint64 {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
 	for from < before {
 		chunk := t.chunks[from/chunkPositions]
-		switch {
-		case chunk == nil:
+		if chunk == nil {
 			return from
-		case from%64 == 0 && before-from >= 64 && chunk[from%chunkPositions/64] == ^uint64(0):
+		}
+
+		word := chunk[from%chunkPositions/64]
+		coversWord := from%64 == 0 && before-from >= 64
+		switch {
+		case coversWord && word == ^uint64(0):
 			from += 64
-		case chunk[from%chunkPositions/64]&(1<<(from%64)) == 0:
+		case word&(1<<(from%64)) == 0:
 			return from
 		default:
 			from++
@@ -95,7 +102,9 @@ func (t *CompletedSet) DropBefore(before uint64) {
 func (t *CompletedSet) count(in positionRange) (count uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.forEachWordLocked(in, func(word *uint64, mask uint64) { count += uint64(bits.OnesCount64(*word & mask)) })
+	t.forEachWordLocked(in, func(word *uint64, mask uint64) {
+		count += uint64(bits.OnesCount64(*word & mask))
+	})
 	return count
 }
 
@@ -103,6 +112,7 @@ func (t *CompletedSet) count(in positionRange) (count uint64) {
 func (t *CompletedSet) retainRuns(in positionRange, runs []positionRange) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
 	var noted []uint64
 	for _, run := range runs {
 		for position := run.first; position <= run.last; position++ {
@@ -111,9 +121,13 @@ func (t *CompletedSet) retainRuns(in positionRange, runs []positionRange) {
 			}
 		}
 	}
-	t.forEachWordLocked(in, func(word *uint64, mask uint64) { *word &^= mask })
+
+	t.forEachWordLocked(in, func(word *uint64, mask uint64) {
+		*word &^= mask
+	})
 	maps.DeleteFunc(t.chunks, func(_ uint64, chunk *completedChunk) bool { return *chunk == completedChunk{} })
 	t.last = nil
+
 	for _, position := range noted {
 		t.addLocked(position)
 	}
@@ -125,7 +139,8 @@ func (t *CompletedSet) forEachWordLocked(in positionRange, visit func(word *uint
 		end := min(in.last+1, (at+1)*chunkPositions)
 		for position := max(in.first, at*chunkPositions); position < end; {
 			n := min(64-position%64, end-position)
-			visit(&chunk[position%chunkPositions/64], ^uint64(0)>>(64-n)<<(position%64))
+			mask := ^uint64(0) >> (64 - n) << (position % 64)
+			visit(&chunk[position%chunkPositions/64], mask)
 			position += n
 		}
 	}

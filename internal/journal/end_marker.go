@@ -49,7 +49,8 @@ type endMarker struct {
 // loadEndMarker reads the marker of the log in a folder.
 func loadEndMarker(d folder) *endMarker {
 	m := &endMarker{folder: d.sub(endDir), process: rand.Uint32() | 1}
-	if m.names = m.list(); len(m.names) > 0 {
+	m.names = m.list()
+	if len(m.names) > 0 {
 		m.inherited = m.names[len(m.names)-1]
 	}
 	return m
@@ -59,7 +60,8 @@ func (m *endMarker) list() (names []markerName) {
 	texts, _ := m.folder.names() // earlier versions have no marker
 	for _, text := range texts {
 		var n markerName
-		if _, err := fmt.Sscanf(text, markerFormat, &n.Position, &n.Process); err == nil && n.String() == text {
+		_, err := fmt.Sscanf(text, markerFormat, &n.Position, &n.Process)
+		if err == nil && n.String() == text {
 			names = append(names, n)
 		}
 	}
@@ -98,8 +100,10 @@ func (m *endMarker) times() fileTimes {
 // isForeign reports whether a checkpoint was saved by another process than the last one that used the folder. It then says nothing
 // about these records.
 func (m *endMarker) isForeign(saved *manifest) bool {
-	return saved.Process != 0 && !slices.Contains(m.names, saved.Inherited) &&
-		slices.ContainsFunc(m.names, func(n markerName) bool { return n.Process != saved.Process })
+	if saved.Process == 0 || slices.Contains(m.names, saved.Inherited) {
+		return false
+	}
+	return slices.ContainsFunc(m.names, func(n markerName) bool { return n.Process != saved.Process })
 }
 
 // showsOlderFiles reports whether the checkpoint and the segments are older than the marker, or a second marker came with them.
@@ -107,9 +111,11 @@ func (m *endMarker) showsOlderFiles(saved *manifest, segments []*segment) bool {
 	if len(m.names) != 1 {
 		return len(m.names) > 1
 	}
+
 	position := m.names[0].Position
-	return saved.End > 0 && position >= saved.End &&
-		!slices.ContainsFunc(segments, func(s *segment) bool { return s.first <= position && position <= s.last })
+	isAheadOfCheckpoint := saved.End > 0 && position >= saved.End
+	coversPosition := func(s *segment) bool { return s.first <= position && position <= s.last }
+	return isAheadOfCheckpoint && !slices.ContainsFunc(segments, coversPosition)
 }
 
 // checkSingle returns an error if there are several markers. That explains damage: a backup of a running log has an unfinished segment.
@@ -126,27 +132,39 @@ func (m *endMarker) checkpointSaved(position uint64) {
 	defer m.mu.Unlock()
 	if m.active {
 		m.advanceLocked(position)
-	} else {
-		m.active = m.takeOverLocked(markerName{position, m.process}) == nil
+		return
 	}
+
+	err := m.takeOverLocked(markerName{position, m.process})
+	m.active = err == nil
 }
 
 // recordsStored is called when the records up to a position are on the disk. final is set if no more records follow.
 func (m *endMarker) recordsStored(position uint64, final bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.active && (final || time.Since(m.renamedAt) >= endMarkerInterval) && m.advanceLocked(position) {
+	if !m.active {
+		return
+	}
+
+	isDue := final || time.Since(m.renamedAt) >= endMarkerInterval
+	if !isDue {
+		return
+	}
+	if renamed := m.advanceLocked(position); renamed {
 		m.renamedAt = time.Now()
 	}
 }
 
 func (m *endMarker) advanceLocked(position uint64) bool {
-	name := markerName{position, m.process}
 	if position <= m.names[0].Position {
 		return false
 	}
-	if m.folder.rename(m.names[0].String(), name.String()) != nil {
-		m.names, m.active = m.list(), false // the file may have been deleted
+
+	name := markerName{position, m.process}
+	if err := m.folder.rename(m.names[0].String(), name.String()); err != nil {
+		m.names = m.list() // the file may have been deleted
+		m.active = false
 		return false
 	}
 	m.names[0] = name
@@ -155,11 +173,13 @@ func (m *endMarker) advanceLocked(position uint64) bool {
 
 // takeOverLocked leaves one file, with a name of this process.
 func (m *endMarker) takeOverLocked(name markerName) error {
-	for ; len(m.names) > 1; m.names = m.names[1:] {
+	for len(m.names) > 1 {
 		if err := m.folder.remove(m.names[0].String()); err != nil {
 			return err
 		}
+		m.names = m.names[1:]
 	}
+
 	var err error
 	switch {
 	case len(m.names) == 0:
@@ -172,6 +192,7 @@ func (m *endMarker) takeOverLocked(name markerName) error {
 	if err != nil {
 		return err
 	}
+
 	m.names = []markerName{name}
 	return m.folder.sync()
 }

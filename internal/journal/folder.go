@@ -55,10 +55,12 @@ func (d folder) sync() error                  { return d.files.SyncDir(d.dir) }
 
 // open opens a file, and returns its size.
 func (d folder) open(name string, flag int) (f File, size int64, err error) {
-	if f, err = d.files.Open(d.path(name), flag); err != nil {
+	f, err = d.files.Open(d.path(name), flag)
+	if err != nil {
 		return nil, 0, err
 	}
-	if size, err = f.Size(); err != nil {
+	size, err = f.Size()
+	if err != nil {
 		return nil, 0, errors.Join(err, f.Close())
 	}
 	return f, size, nil
@@ -70,7 +72,10 @@ func (d folder) withFile(name string, flag int, do func(f File, size int64) erro
 	if err != nil {
 		return err
 	}
-	return cmp.Or(do(f, size), f.Close())
+
+	err = do(f, size)
+	closeErr := f.Close()
+	return cmp.Or(err, closeErr)
 }
 
 // touch opens a file and closes it.
@@ -97,10 +102,14 @@ func (d folder) create(name, content string) error {
 	if err != nil {
 		return err
 	}
+
 	if content != "" {
 		_, err = f.WriteAt([]byte(content), 0)
 	}
-	return errors.Join(err, f.Sync(), f.Close(), d.sync())
+	syncErr := f.Sync()
+	closeErr := f.Close()
+	folderErr := d.sync()
+	return errors.Join(err, syncErr, closeErr, folderErr)
 }
 
 // install gives a synced file its final name, durably. The file must be closed: some systems cannot rename an open one.
@@ -113,7 +122,8 @@ func (d folder) install(from, to string) error {
 
 // readAt is f.ReadAt, for which the end of the file is no error.
 func readAt(f io.ReaderAt, b []byte, offset int64) (n int, err error) {
-	if n, err = f.ReadAt(b, offset); errors.Is(err, io.EOF) {
+	n, err = f.ReadAt(b, offset)
+	if errors.Is(err, io.EOF) {
 		err = nil
 	}
 	return n, err
@@ -162,11 +172,15 @@ func (f osFile) Sync() error {
 	if err := f.File.Sync(); err != nil {
 		return err
 	}
+
 	opened, err := f.Stat()
 	if err != nil {
 		return err
 	}
-	if named, err := os.Stat(f.Name()); errors.Is(err, fs.ErrNotExist) || err == nil && !os.SameFile(opened, named) {
+	named, err := os.Stat(f.Name())
+	isGone := errors.Is(err, fs.ErrNotExist)
+	isReplaced := err == nil && !os.SameFile(opened, named)
+	if isGone || isReplaced {
 		return &fs.PathError{Op: "sync", Path: f.Name(), Err: errMoved}
 	}
 	return nil
@@ -231,7 +245,9 @@ func CheckNoForeignFiles(dir string) error {
 
 // CheckNotRefusedDir returns an error if a folder is the one in which another journal keeps its rejected records.
 func CheckNotRefusedDir(dir string) error {
-	if path, err := filepath.Abs(dir); err == nil && filepath.Base(path) == RefusedDir && wasJournal(filepath.Dir(path)) {
+	path, err := filepath.Abs(dir)
+	hasRefusedName := err == nil && filepath.Base(path) == RefusedDir
+	if hasRefusedName && wasJournal(filepath.Dir(path)) {
 		return fmt.Errorf("%s contains a journal's rejected records: specify the journal itself, %s", dir, filepath.Dir(path))
 	}
 	return nil
@@ -256,14 +272,19 @@ func Remove(dir string) (kept []string, err error) {
 	if err != nil {
 		return nil, err
 	}
+
 	for _, entry := range entries {
 		name := entry.Name()
-		if !isSegmentOrLock(name) && name != endDir && !slices.Contains(fixedNames, name) {
+		isOwn := isSegmentOrLock(name) || name == endDir || slices.Contains(fixedNames, name)
+		if !isOwn {
 			kept = append(kept, name)
-		} else if err := os.RemoveAll(filepath.Join(dir, name)); err != nil {
+			continue
+		}
+		if err := os.RemoveAll(filepath.Join(dir, name)); err != nil {
 			return nil, err
 		}
 	}
+
 	if len(kept) > 0 {
 		return kept, nil
 	}

@@ -103,9 +103,14 @@ func checkSegmentHeader(b []byte, first uint64) error {
 	if err := checkFileMagic(b, segmentMagic); err != nil {
 		return err
 	}
+	if len(b) < segmentHeaderBytes {
+		return errInvalidHeader
+	}
+
 	const sum = segmentHeaderBytes - 4
-	if len(b) < segmentHeaderBytes || binary.LittleEndian.Uint64(b[prefaceBytes:]) != first ||
-		binary.LittleEndian.Uint32(b[sum:]) != crc32.Checksum(b[:sum], castagnoli) {
+	isThatSegment := binary.LittleEndian.Uint64(b[prefaceBytes:]) == first
+	isIntact := binary.LittleEndian.Uint32(b[sum:]) == crc32.Checksum(b[:sum], castagnoli)
+	if !isThatSegment || !isIntact {
 		return errInvalidHeader
 	}
 	return nil
@@ -150,7 +155,10 @@ func sealFrame(b []byte, h frameHeader, seed uint32) {
 // putBodyFields writes the header fields that describe the body.
 func putBodyFields(b []byte, h frameHeader) {
 	binary.LittleEndian.PutUint32(b[4:], uint32(len(b)-frameHeaderBytes))
-	b[8], b[9], b[10], b[11] = h.kind, h.flags, 0, 0
+	b[8] = h.kind
+	b[9] = h.flags
+	b[10] = 0
+	b[11] = 0
 	binary.LittleEndian.PutUint32(b[12:], h.count)
 	binary.LittleEndian.PutUint64(b[16:], h.first)
 }
@@ -190,6 +198,7 @@ func checkFrame(b []byte, seed uint32) (int64, error) {
 	if len(b) < frameHeaderBytes {
 		return 0, nil
 	}
+
 	h := decodeFrameHeader(b)
 	switch {
 	case h.kind == 0, h.length > recordBytesMax, h.count > h.length, h.synced >= h.first, h.end() < h.first:
@@ -220,7 +229,9 @@ type Record struct {
 
 // Clone returns a copy of the record that shares no memory with it.
 func (r Record) Clone() *Record {
-	r.Key, r.Value, r.Headers = bytes.Clone(r.Key), bytes.Clone(r.Value), slices.Clone(r.Headers)
+	r.Key = bytes.Clone(r.Key)
+	r.Value = bytes.Clone(r.Value)
+	r.Headers = slices.Clone(r.Headers)
 	for i := range r.Headers {
 		r.Headers[i].Value = bytes.Clone(r.Headers[i].Value)
 	}
@@ -257,6 +268,7 @@ func appendRecord(b []byte, r *Record) []byte {
 	b = binary.LittleEndian.AppendUint64(b, r.Tag)
 	b = appendNullable(b, r.Key)
 	b = appendNullable(b, r.Value)
+
 	b = binary.AppendUvarint(b, uint64(len(r.Headers)))
 	for i := range r.Headers {
 		b = binary.AppendUvarint(b, uint64(len(r.Headers[i].Key)))
@@ -288,6 +300,7 @@ func (d *decoder) record(r *Record) {
 	r.Tag = d.uint64()
 	r.Key = d.nullableBytes()
 	r.Value = d.nullableBytes()
+
 	count := d.uvarint()
 	if count > uint64(len(d.rest)) { // each header has at least some bytes
 		d.fail()
@@ -304,7 +317,8 @@ func (d *decoder) record(r *Record) {
 }
 
 func (d *decoder) fail() {
-	d.rest, d.bad = nil, true
+	d.rest = nil
+	d.bad = true
 }
 
 func (d *decoder) uvarint() uint64 {
@@ -347,7 +361,8 @@ func (d *decoder) nullableBytes() []byte {
 
 // stringInto decodes a string into s. It keeps s if the text is the same: most records have the topic of the previous one.
 func (d *decoder) stringInto(s *string) {
-	if b := d.bytes(d.uvarint()); string(b) != *s {
+	b := d.bytes(d.uvarint())
+	if string(b) != *s {
 		*s = string(b)
 	}
 }

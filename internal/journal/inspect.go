@@ -44,31 +44,57 @@ func newContents(d folder) *Contents {
 func Inspect(dir string) (*Contents, error) {
 	c := newContents(folder{osFileSystem{}, dir})
 	c.end = loadEndMarker(c.folder)
+	c.readCheckpoint() // first, so that the listing has the segments that it names
+	c.refusedThrough = lastListedByParent(dir)
+
 	var err error
-	if c.Checkpoint, err = loadCheckpoint(c.folder); err != nil { // first, so that the listing has the segments that it names
+	c.found, err = listSegments(c.folder)
+	switch {
+	case err != nil:
+		return nil, err
+	case len(c.found) == 0 && c.Checkpoint != nil:
+		return nil, fmt.Errorf("journal: %s has a checkpoint, but the files with its records were deleted", dir)
+	case len(c.found) == 0:
+		return nil, fmt.Errorf("journal: %s is not a journal: specify the folder in which a producer stores its records", dir)
+	}
+
+	loadErr := c.notes.load()
+	c.NotesErr = cmp.Or(loadErr, c.notes.checkComplete(c.listed.Notes))
+	return c, nil
+}
+
+// readCheckpoint reads the checkpoint and its manifest, and compares them with the end marker. It drops a checkpoint that is about
+// other records.
+func (c *Contents) readCheckpoint() {
+	var err error
+	c.Checkpoint, err = loadCheckpoint(c.folder)
+	if err != nil {
 		c.Damage = append(c.Damage, err)
 	}
 	c.listed = parseManifest(c.Checkpoint)
-	if copied := isCopy(c.folder, c.end, &c.listed); slices.Equal(c.end.list(), c.end.names) { // no process has just renamed the marker
-		if c.Copied, c.foreign = copied, c.end.isForeign(&c.listed); c.foreign {
-			c.Checkpoint, c.listed = nil, manifest{}
-		}
+
+	copied := isCopy(c.folder, c.end, &c.listed)
+	if !slices.Equal(c.end.list(), c.end.names) { // a process has just renamed the marker
+		return
 	}
-	if path, err := filepath.Abs(dir); err == nil && filepath.Base(path) == RefusedDir {
-		parent, _ := loadCheckpoint(folder{osFileSystem{}, filepath.Dir(path)})
-		c.refusedThrough = parseManifest(parent).Refused
+
+	c.Copied = copied
+	c.foreign = c.end.isForeign(&c.listed)
+	if c.foreign {
+		c.Checkpoint = nil
+		c.listed = manifest{}
 	}
-	if c.found, err = listSegments(c.folder); err != nil {
-		return nil, err
+}
+
+// lastListedByParent returns the last position that a folder must have if it is a RefusedDir, or 0.
+func lastListedByParent(dir string) uint64 {
+	path, err := filepath.Abs(dir)
+	if err != nil || filepath.Base(path) != RefusedDir {
+		return 0
 	}
-	if len(c.found) == 0 && c.Checkpoint != nil {
-		return nil, fmt.Errorf("journal: %s has a checkpoint, but the files with its records were deleted", dir)
-	}
-	if len(c.found) == 0 {
-		return nil, fmt.Errorf("journal: %s is not a journal: specify the folder in which a producer stores its records", dir)
-	}
-	c.NotesErr = cmp.Or(c.notes.load(), c.notes.checkComplete(c.listed.Notes))
-	return c, nil
+
+	parent, _ := loadCheckpoint(folder{osFileSystem{}, filepath.Dir(path)})
+	return parseManifest(parent).Refused
 }
 
 // HasOwnTimestamps is [Log.HasOwnTimestamps].
@@ -91,35 +117,46 @@ func (c *Contents) Read(visit func(position uint64, r *Record) error) error {
 	for len(c.found) > 0 {
 		s := &c.found[0]
 		c.found = c.found[1:]
-		var err error
-		superseded := last != nil && last.supersedes(s.segment)
-		if !superseded {
-			err = c.read(s, visit)
-		}
-		if returned := c.listed.checkNotReturned(s.segment, !superseded); returned != nil && err == nil {
-			c.Damage = append(c.Damage, returned)
-		}
-		if superseded {
+		if last != nil && last.supersedes(s.segment) {
+			c.addDamage(c.listed.checkNotReturned(s.segment, false))
 			continue
 		}
-		if last = s.segment; errors.Is(err, errRemoved) {
-			last, err = nil, c.relistSegments(s.first)
-		}
-		if err != nil {
+
+		err := c.read(s, visit)
+		switch {
+		case errors.Is(err, errRemoved):
+			last = nil
+			if err := c.relistSegments(s.first); err != nil {
+				return err
+			}
+		case err != nil:
 			return err
+		default:
+			last = s.segment
+			c.addDamage(c.listed.checkNotReturned(s.segment, true))
 		}
 	}
-	if len(c.Damage) > 0 && c.end != nil && c.end.checkSingle() != nil {
-		c.Damage = append(c.Damage, c.end.checkSingle())
+
+	if len(c.Damage) > 0 && c.end != nil {
+		c.addDamage(c.end.checkSingle())
 	}
 	return nil
 }
 
+// addDamage adds an error to Damage, unless it is nil.
+func (c *Contents) addDamage(err error) {
+	if err != nil {
+		c.Damage = append(c.Damage, err)
+	}
+}
+
 // relistSegments continues after the segment that begins at a position was removed. An earlier one may have its records now.
 func (c *Contents) relistSegments(removed uint64) (err error) {
-	if c.found, err = listSegments(c.folder); err != nil {
+	c.found, err = listSegments(c.folder)
+	if err != nil {
 		return err
 	}
+
 	c.removed = append(c.removed, removed) // a link without a target stays in the list
 	c.found = slices.DeleteFunc(c.found, func(s segmentScan) bool { return slices.Contains(c.removed, s.first) })
 	for len(c.found) > 1 && c.found[1].first <= c.next {
@@ -138,31 +175,15 @@ type visitError struct{ error }
 func (c *Contents) read(s *segmentScan, visit func(uint64, *Record) error) error {
 	var record Record
 	s.visit = func(h frameHeader, body []byte) error {
-		records, ok := h.records(body)
-		if !ok {
-			return nil
-		}
-		if err := c.notes.addIfMissing(h, body); err != nil {
-			return err
-		}
-		for position := h.first; position < h.end(); position++ {
-			if records.record(&record); records.bad {
-				return errInvalidFrame
-			}
-			if position < c.next {
-				continue
-			}
-			c.next = position + 1
-			if err := visit(position, &record); err != nil {
-				return visitError{err}
-			}
-		}
-		return nil
+		return c.readFrame(h, body, &record, visit)
 	}
-	err := c.folder.withFile(s.name(), os.O_RDONLY, func(f File, size int64) error { return c.readPastDamage(s, f, size) })
+	err := c.folder.withFile(s.name(), os.O_RDONLY, func(f File, size int64) error {
+		return c.readPastDamage(s, f, size)
+	})
 	if errors.Is(err, fs.ErrNotExist) { // removed since the folder was read
 		return errRemoved
 	}
+
 	c.Segments = append(c.Segments, Segment{First: s.first, Last: s.last, Bytes: s.size, Path: s.path})
 	if own, ok := errors.AsType[visitError](err); ok {
 		return own.error
@@ -173,12 +194,40 @@ func (c *Contents) read(s *segmentScan, visit func(uint64, *Record) error) error
 	return nil
 }
 
+// readFrame takes a frame's note, and visits those of its records that were not visited yet. It decodes each of them into record.
+func (c *Contents) readFrame(h frameHeader, body []byte, record *Record, visit func(uint64, *Record) error) error {
+	records, ok := h.records(body)
+	if !ok {
+		return nil
+	}
+	if err := c.notes.addIfMissing(h, body); err != nil {
+		return err
+	}
+
+	for position := h.first; position < h.end(); position++ {
+		records.record(record)
+		if records.bad {
+			return errInvalidFrame
+		}
+		if position < c.next {
+			continue
+		}
+
+		c.next = position + 1
+		if err := visit(position, record); err != nil {
+			return visitError{err}
+		}
+	}
+	return nil
+}
+
 // readPastDamage scans a segment's file, and continues after each damaged part if there is something to read there.
 func (c *Contents) readPastDamage(s *segmentScan, f File, size int64) error {
 	err := s.readHeader(f, size)
 	if err == nil {
 		err = s.read()
 	}
+
 	for {
 		damage, damaged := errors.AsType[*DamageError](err)
 		if !damaged {
@@ -187,10 +236,14 @@ func (c *Contents) readPastDamage(s *segmentScan, f File, size int64) error {
 		if err := c.folder.touch(s.name(), os.O_RDONLY); errors.Is(err, fs.ErrNotExist) {
 			return err // the segment was removed meanwhile, and its file may have the records of another one
 		}
-		if c.Damage = append(c.Damage, damage); damage.resumeOffset == 0 {
+
+		c.Damage = append(c.Damage, damage)
+		if damage.resumeOffset == 0 {
 			return nil
 		}
-		s.last, s.bytes = damage.Last, damage.resumeOffset
+
+		s.last = damage.Last
+		s.bytes = damage.resumeOffset
 		err = s.read()
 	}
 }
@@ -204,10 +257,14 @@ func (c *Contents) CheckComplete() error {
 	}
 	now, _ := loadCheckpoint(c.folder) // if it has changed, a running process may have removed segments
 	unchanged := bytes.Equal(now, c.Checkpoint) && slices.Equal(c.end.list(), c.end.names)
+
+	lacksOwn := unchanged && len(c.listed.missingIn(segments)) > 0
+	lacksRefused := c.refusedThrough >= max(c.next, 1)
+	hasOlderFiles := unchanged && c.end.showsOlderFiles(&c.listed, segments)
 	switch {
-	case unchanged && len(c.listed.missingIn(segments)) > 0, c.refusedThrough >= max(c.next, 1):
+	case lacksOwn || lacksRefused:
 		return missingRecordsError(c.folder.dir)
-	case c.foreign, unchanged && c.end.showsOlderFiles(&c.listed, segments):
+	case c.foreign || hasOlderFiles:
 		return fmt.Errorf("journal: %s: %s", c.folder.dir, Overwritten.Warning())
 	}
 	return nil

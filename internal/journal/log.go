@@ -117,15 +117,21 @@ func (l *Log) OnDiskError(notify func(error)) {
 // reason if some records could not be stored.
 func (l *Log) Close() error {
 	l.closeOnce.Do(func() {
-		l.mu.Lock()
-		l.mu.closing = true
-		l.mu.Unlock()
-		l.wakeWriter()
-		wake(l.retry)
-		<-l.writerDone
+		l.stopWriter()
 		l.closeErr = l.unlockDir()
 	})
 	return l.closeErr
+}
+
+// stopWriter ends all appends, and waits until the writer has finished its last round.
+func (l *Log) stopWriter() {
+	l.mu.Lock()
+	l.mu.closing = true
+	l.mu.Unlock()
+
+	l.wakeWriter()
+	wake(l.retry)
+	<-l.writerDone
 }
 
 // unlockDir releases the folder after the writer has ended.
@@ -134,12 +140,14 @@ func (l *Log) unlockDir() error {
 	defer l.compactor.running.Unlock()
 	l.files.Lock()
 	defer l.files.Unlock()
+
 	l.mu.Lock()
 	err := l.mu.err
 	l.mu.closed = true
 	l.mu.err = cmp.Or(err, ErrClosed)
 	l.notifyChangedLocked()
 	l.mu.Unlock()
+
 	return errors.Join(err, l.unlock())
 }
 
@@ -239,8 +247,10 @@ func (l *Log) lastSegmentLocked() *segment { return l.mu.segments[len(l.mu.segme
 func (l *Log) WasMoved() bool {
 	before := l.lastSegmentName()
 	names, err := l.folder.names()
-	missing := errors.Is(err, fs.ErrNotExist) || err == nil && !slices.Contains(names, before)
-	return missing && l.lastSegmentName() == before
+
+	isFolderGone := errors.Is(err, fs.ErrNotExist)
+	isSegmentGone := err == nil && !slices.Contains(names, before)
+	return (isFolderGone || isSegmentGone) && l.lastSegmentName() == before
 }
 
 func (l *Log) lastSegmentName() string {
@@ -252,11 +262,13 @@ func (l *Log) lastSegmentName() string {
 // Note returns the value of the latest note with a name. It waits until that note is on the disk.
 func (l *Log) Note(ctx context.Context, name string) (value string, found bool, err error) {
 	l.mu.Lock()
-	position, closed := l.mu.unsyncedNotes[name], l.mu.closed
+	position := l.mu.unsyncedNotes[name]
+	closed := l.mu.closed
 	l.mu.Unlock()
 	if closed {
 		return "", false, ErrClosed
 	}
+
 	if err := l.WaitSynced(ctx, position); err != nil {
 		return "", false, err
 	}
@@ -277,9 +289,11 @@ func (l *Log) WaitSynced(ctx context.Context, position uint64) error {
 // error is the context's, or the reason why the disk does not accept them, even if that may pass.
 func (l *Log) WaitWritten(ctx context.Context) error {
 	l.wakeWriter()
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for last := l.mu.next - 1; l.mu.synced < last; {
+	last := l.mu.next - 1
+	for l.mu.synced < last {
 		if err := cmp.Or(l.mu.err, l.mu.diskErr); err != nil {
 			return err
 		}
@@ -316,7 +330,9 @@ func (l *Log) waitLocked(ctx context.Context, e *notifier) error {
 	if *e == nil {
 		*e = make(notifier)
 	}
-	happened, diskErr := *e, l.mu.diskErr
+	happened := *e
+	diskErr := l.mu.diskErr
+
 	l.mu.Unlock()
 	defer l.mu.Lock()
 	select {
@@ -324,6 +340,7 @@ func (l *Log) waitLocked(ctx context.Context, e *notifier) error {
 		return nil
 	case <-ctx.Done():
 	}
+
 	if diskErr != nil {
 		return fmt.Errorf("%w: %w", context.Cause(ctx), diskErr)
 	}

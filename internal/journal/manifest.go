@@ -46,8 +46,18 @@ const holesMax = 16
 // so they would be deleted as sent. If the segment was not read, only its first position is known.
 func (v *manifest) checkNotReturned(s *segment, read bool) error {
 	for _, h := range v.Holes {
-		empty := h.Count == h.Last+1-h.First // other holes are within ranges that have records too
-		if empty && (read && s.count(h.First) > s.count(h.Last+1) || !read && h.First <= s.first && s.first <= h.Last) {
+		isEmpty := h.Count == h.Last+1-h.First
+		if !isEmpty { // such a hole is within a range that has records too
+			continue
+		}
+
+		var hasReturned bool
+		if read {
+			hasReturned = s.count(h.First) > s.count(h.Last+1)
+		} else {
+			hasReturned = h.First <= s.first && s.first <= h.Last
+		}
+		if hasReturned {
 			return fmt.Errorf("journal: %s has records that were missing at an earlier start, and cannot be sent in their order any more: "+
 				"move the file to an empty folder, and send them with omnibus journal export and omnibus replay", s.path)
 		}
@@ -67,7 +77,8 @@ func parseManifest(checkpoint []byte) manifest {
 // addTo returns the checkpoints with the manifest. Checkpoints that are not a JSON object with members stay as they are.
 func (v *manifest) addTo(checkpoint []byte) []byte {
 	n := len(checkpoint)
-	if n <= 2 || checkpoint[0] != '{' || checkpoint[n-1] != '}' {
+	hasMembers := n > 2 && checkpoint[0] == '{' && checkpoint[n-1] == '}'
+	if !hasMembers {
 		return checkpoint
 	}
 	text, _ := json.Marshal(v) // it has only numbers
@@ -79,8 +90,10 @@ func (v *manifest) missingIn(segments []*segment) (holes []lostRange) {
 	if v.End == 0 {
 		return nil
 	}
+
 	add := func(first, end uint64) {
-		if first = max(first, v.Done); first < end {
+		first = max(first, v.Done)
+		if first < end {
 			holes = append(holes, lostRange{first, end - 1, end - first})
 		}
 	}
@@ -89,10 +102,12 @@ func (v *manifest) missingIn(segments []*segment) (holes []lostRange) {
 			add(max(first, had[0]), min(end, had[1]+1))
 		}
 	}
+
 	next := uint64(0)
 	for i, s := range segments {
 		addKnown(next, s.first)
-		if restarted := i > 0 && next >= v.End && s.first == NextGeneration(next); !restarted {
+		restarted := i > 0 && next >= v.End && s.first == NextGeneration(next)
+		if !restarted {
 			add(max(next, v.End), s.first)
 		}
 		next = s.last + 1

@@ -105,15 +105,29 @@ func (t *noteTable) put(n Note) {
 	key := keyOfNote(n.Name)
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
 	t.deleteLocked(key)
 	t.compactIfDueLocked()
-	e := noteEntry{len(t.texts), int32(len(n.Name)), int32(len(n.Value)), n.Written, n.Expires}
-	t.entries[key], t.texts = e, append(append(t.texts, n.Name...), n.Value...)
+
+	e := noteEntry{
+		offset:    len(t.texts),
+		nameSize:  int32(len(n.Name)),
+		valueSize: int32(len(n.Value)),
+		written:   n.Written,
+		expires:   n.Expires,
+	}
+	t.entries[key] = e
+	t.texts = append(t.texts, n.Name...)
+	t.texts = append(t.texts, n.Value...)
+
 	class := e.lifetime()
-	if t.counts[class]++; class == permanent {
+	t.counts[class]++
+	if class == permanent {
 		return
 	}
-	if len(t.entries) == t.counts[permanent]+1 {
+
+	isOnlyExpiring := len(t.entries) == t.counts[permanent]+1
+	if isOnlyExpiring {
 		t.oldest = n.Written
 	}
 	if t.counts[class] > t.limit {
@@ -134,13 +148,16 @@ func (t *noteTable) compactIfDueLocked() {
 	if t.unused < max(len(t.texts)/3, unusedTextBytesMin) {
 		return
 	}
+
 	texts := make([]byte, 0, len(t.texts)-t.unused/2)
 	for key, e := range t.entries {
 		text := e.text(t.texts)
 		e.offset = len(texts)
-		t.entries[key], texts = e, append(texts, text...)
+		t.entries[key] = e
+		texts = append(texts, text...)
 	}
-	t.texts, t.unused = texts, 0
+	t.texts = texts
+	t.unused = 0
 }
 
 // evictLocked makes room for a tenth of the limit, so that its cost is shared by many notes.
@@ -150,16 +167,12 @@ func (t *noteTable) evictLocked(class lifetime) {
 	if excess <= 0 {
 		return
 	}
-	times := make([]int64, 0, t.counts[class])
-	for _, e := range t.entries {
-		if e.lifetime() == class {
-			times = append(times, e.written)
-		}
-	}
-	slices.Sort(times)
+
+	times := t.sortedTimesLocked(class)
 	firstKept := times[excess]
 	older, _ := slices.BinarySearch(times, firstKept)
-	ties := excess - older
+	ties := excess - older // notes to evict that are exactly as old as the first one that stays
+
 	t.oldest = firstKept
 	for key, e := range t.entries {
 		switch {
@@ -175,9 +188,22 @@ func (t *noteTable) evictLocked(class lifetime) {
 	t.evicted += int64(excess)
 }
 
+// sortedTimesLocked returns when the notes of a class were written, the oldest first.
+func (t *noteTable) sortedTimesLocked(class lifetime) []int64 {
+	times := make([]int64, 0, t.counts[class])
+	for _, e := range t.entries {
+		if e.lifetime() == class {
+			times = append(times, e.written)
+		}
+	}
+	slices.Sort(times)
+	return times
+}
+
 // deleteExpiredLocked deletes the expired notes.
 func (t *noteTable) deleteExpiredLocked() {
-	t.swept, t.oldest = time.Now(), 0
+	t.swept = time.Now()
+	t.oldest = 0
 	for key, e := range t.entries {
 		switch {
 		case e.expired(t.swept):
@@ -220,7 +246,8 @@ func (t *noteTable) forEach(visit func(*Note) error) error {
 	defer t.mu.Unlock()
 	for _, e := range t.entries {
 		text := string(e.text(t.texts))
-		if err := visit(&Note{text[:e.nameSize], text[e.nameSize:], e.written, e.expires}); err != nil {
+		note := Note{Name: text[:e.nameSize], Value: text[e.nameSize:], Written: e.written, Expires: e.expires}
+		if err := visit(&note); err != nil {
 			return err
 		}
 	}

@@ -23,8 +23,10 @@ func (n *Note) maxEncodedSize() int { return len(n.Name) + len(n.Value) + 2*bina
 
 // appendNote appends name and value, each after its length, and the two times.
 func appendNote(b []byte, n *Note) []byte {
-	b = append(binary.AppendUvarint(b, uint64(len(n.Name))), n.Name...)
-	b = append(binary.AppendUvarint(b, uint64(len(n.Value))), n.Value...)
+	b = binary.AppendUvarint(b, uint64(len(n.Name)))
+	b = append(b, n.Name...)
+	b = binary.AppendUvarint(b, uint64(len(n.Value)))
+	b = append(b, n.Value...)
 	b = binary.LittleEndian.AppendUint64(b, uint64(n.Written))
 	return binary.LittleEndian.AppendUint64(b, uint64(n.Expires))
 }
@@ -33,7 +35,8 @@ func appendNote(b []byte, n *Note) []byte {
 func (d *decoder) note() (n Note) {
 	d.stringInto(&n.Name)
 	d.stringInto(&n.Value)
-	n.Written, n.Expires = int64(d.uint64()), int64(d.uint64())
+	n.Written = int64(d.uint64())
+	n.Expires = int64(d.uint64())
 	return n
 }
 
@@ -107,7 +110,9 @@ func (n *noteFile) path() string { return n.folder.path(notesName) }
 // load reads the file into the table.
 func (n *noteFile) load() error {
 	err := n.folder.withFile(notesName, os.O_RDONLY, n.read)
-	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, io.EOF) || errors.Is(err, errInvalidHeader) || errors.Is(err, errInvalidFrame) {
+	isMissing := errors.Is(err, fs.ErrNotExist)
+	endsEarly := errors.Is(err, io.EOF) || errors.Is(err, errInvalidHeader) || errors.Is(err, errInvalidFrame)
+	if isMissing || endsEarly {
 		return nil // checkComplete decides whether anything is missing
 	}
 	return annotateError(n.path(), err)
@@ -115,8 +120,10 @@ func (n *noteFile) load() error {
 
 // read reads frames until the end or an error.
 func (n *noteFile) read(f File, size int64) error {
-	n.extent, n.emptied = size, size == 0
+	n.extent = size
+	n.emptied = size == 0
 	n.table.reserve(size)
+
 	preface := make([]byte, prefaceBytes)
 	if _, err := f.ReadAt(preface, 0); err != nil {
 		return err
@@ -124,21 +131,31 @@ func (n *noteFile) read(f File, size int64) error {
 	if err := checkFileMagic(preface, notesMagic); err != nil {
 		return err
 	}
+
 	frames := frameReader{file: f, offset: prefaceBytes, end: n.extent}
-	return frames.forEach(func(h frameHeader, body []byte) error {
-		for notes := (decoder{rest: body}); len(notes.rest) > 0; {
-			if note := notes.note(); !notes.bad {
-				n.table.put(note)
-			}
+	return frames.forEach(n.readFrame)
+}
+
+// readFrame puts the notes of the file's next frame into the table.
+func (n *noteFile) readFrame(h frameHeader, body []byte) error {
+	notes := decoder{rest: body}
+	for len(notes.rest) > 0 {
+		note := notes.note()
+		if !notes.bad {
+			n.table.put(note)
 		}
-		n.advanceValidSize(max(n.size, prefaceBytes)+h.size(), h.size(), h.first-1)
-		return nil
-	})
+	}
+
+	start := max(n.size, prefaceBytes)
+	n.advanceValidSize(start+h.size(), h.size(), h.first-1)
+	return nil
 }
 
 // advanceValidSize records that the valid content now has a size, and ends with a frame of frameSize.
 func (n *noteFile) advanceValidSize(size, frameSize int64, through uint64) {
-	n.size, n.last, n.extent = size, size-frameSize, max(n.extent, size)
+	n.size = size
+	n.last = size - frameSize
+	n.extent = max(n.extent, size)
 	n.through.Store(through)
 }
 
@@ -190,16 +207,20 @@ func (n *noteFile) rewriteLastFrame() error {
 	if start == prefaceBytes {
 		start = 0
 	}
-	return n.folder.withFile(notesName, os.O_RDWR, func(f File, _ int64) error { return writeAgain(f, start, n.size) })
+	return n.folder.withFile(notesName, os.O_RDWR, func(f File, _ int64) error {
+		return writeAgain(f, start, n.size)
+	})
 }
 
 // preallocate extends the file for further notes, before their groups are written. Otherwise a full disk would stay full: a segment
 // cannot be removed until its notes are saved.
 func (n *noteFile) preallocate(noteBytes int) error {
-	missing := max(n.size, prefaceBytes) + int64(frameHeaderBytes+len(n.unsaved)+noteBytes) - n.extent
+	needed := max(n.size, prefaceBytes) + int64(frameHeaderBytes+len(n.unsaved)+noteBytes)
+	missing := needed - n.extent
 	if noteBytes == 0 || missing <= 0 {
 		return nil
 	}
+
 	zeros := make([]byte, missing+noteGrowBytes)
 	err := n.folder.withFile(notesName, os.O_RDWR|os.O_CREATE, func(f File, _ int64) error {
 		_, err := f.WriteAt(zeros, n.extent)
@@ -216,17 +237,23 @@ func (n *noteFile) save(through uint64) error {
 	if len(n.unsaved) == 0 {
 		return nil
 	}
+
 	var b []byte
 	if n.size == 0 {
 		b = appendFileMagic(b, notesMagic, groupsVersion)
 	}
 	b = appendNotesFrame(b, n.unsaved, through)
-	if err := n.folder.withFile(notesName, os.O_RDWR|os.O_CREATE, func(f File, _ int64) error { return writeAndSync(f, b, n.size) }); err != nil {
+
+	err := n.folder.withFile(notesName, os.O_RDWR|os.O_CREATE, func(f File, _ int64) error {
+		return writeAndSync(f, b, n.size)
+	})
+	if err != nil {
 		return err
 	}
 	if err := n.folder.sync(); err != nil { // the file may be new, or rewritten
 		return err
 	}
+
 	n.advanceValidSize(n.size+int64(len(b)), int64(frameHeaderBytes+len(n.unsaved)), through)
 	n.unsaved = n.unsaved[:0]
 	if n.size > 2*n.table.size()+obsoleteNoteBytesMin {
@@ -237,36 +264,62 @@ func (n *noteFile) save(through uint64) error {
 
 // rewrite replaces the file with one without obsolete notes. Both have the same content, so a failure only costs space.
 func (n *noteFile) rewrite() {
-	next, through := notesName+".next", n.through.Load()
-	b, size := appendFileMagic(nil, notesMagic, groupsVersion), int64(0)
-	var body []byte
+	const next = notesName + ".next"
+	through := n.through.Load()
+
+	w := notesWriter{buffer: appendFileMagic(nil, notesMagic, groupsVersion)}
 	err := n.folder.withFile(next, os.O_RDWR|os.O_CREATE|os.O_TRUNC, func(f File, _ int64) error {
-		err := n.table.forEach(func(note *Note) error {
-			if body = appendNote(body, note); len(body) < unsavedNoteBytesMax {
-				return nil
-			}
-			b = appendNotesFrame(b, body, 0) // only the last frame makes the file complete
-			_, err := f.WriteAt(b, size)
-			size, b, body = size+int64(len(b)), b[:0], body[:0]
-			return err
-		})
-		if err != nil {
-			return err
-		}
-		b = appendNotesFrame(b, body, through)
-		return writeAndSync(f, b, size)
+		return w.writeTable(f, n.table, through)
 	})
-	if err != nil || n.folder.rename(next, notesName) != nil {
+	if err == nil {
+		err = n.folder.rename(next, notesName)
+	}
+	if err != nil {
 		n.folder.remove(next)
 		return
 	}
+
 	n.extent = 0
-	n.advanceValidSize(size+int64(len(b)), int64(frameHeaderBytes+len(body)), through)
+	n.advanceValidSize(w.written+int64(len(w.buffer)), int64(frameHeaderBytes+len(w.body)), through)
+}
+
+// notesWriter writes a whole notes file.
+type notesWriter struct {
+	written int64  // offset of buffer in the file
+	buffer  []byte // the bytes of the next write; in the end, of the last one
+	body    []byte // the notes of the next frame; in the end, of the last one
+}
+
+// writeTable writes and syncs the notes of a table, which are those of the records up to a position.
+func (w *notesWriter) writeTable(f File, table *noteTable, through uint64) error {
+	err := table.forEach(func(note *Note) error { return w.add(f, note) })
+	if err != nil {
+		return err
+	}
+
+	w.buffer = appendNotesFrame(w.buffer, w.body, through)
+	return writeAndSync(f, w.buffer, w.written)
+}
+
+// add adds a note to the next frame, and writes the frame if it is full.
+func (w *notesWriter) add(f File, note *Note) error {
+	w.body = appendNote(w.body, note)
+	if len(w.body) < unsavedNoteBytesMax {
+		return nil
+	}
+
+	w.buffer = appendNotesFrame(w.buffer, w.body, 0) // only the last frame makes the file complete
+	_, err := f.WriteAt(w.buffer, w.written)
+	w.written += int64(len(w.buffer))
+	w.buffer = w.buffer[:0]
+	w.body = w.body[:0]
+	return err
 }
 
 func appendNotesFrame(b, notes []byte, through uint64) []byte {
 	start := len(b)
-	b = append(append(b, make([]byte, frameHeaderBytes)...), notes...)
+	b = append(b, make([]byte, frameHeaderBytes)...)
+	b = append(b, notes...)
 	sealFrame(b[start:], frameHeader{kind: groupFrame, first: through + 1, synced: through}, 0)
 	return b
 }

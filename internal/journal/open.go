@@ -84,6 +84,7 @@ func open(dir string, o Options) (*writer, error) {
 	if err := o.Files.MakeDir(dir); err != nil {
 		return nil, withDiskErrorHint(err)
 	}
+
 	unlock, err := o.Lock(filepath.Join(dir, lockName))
 	if errors.Is(err, ErrInUse) {
 		return nil, fmt.Errorf("journal: %s is %w: stop that process, or use another folder", dir, err)
@@ -91,15 +92,8 @@ func open(dir string, o Options) (*writer, error) {
 	if err != nil {
 		return nil, withDiskErrorHint(err)
 	}
-	d := folder{o.Files, dir}
-	l := &Log{
-		folder: d, options: o, unlock: unlock, notes: noteFile{folder: d, table: newNoteTable()}, compactor: compactor{running: make(slowLock, 1)},
-		wake: make(chan struct{}, 1), loneNotes: make(chan loneNote), retry: make(chan struct{}, 1), memoryPressure: make(chan struct{}, 1), writerDone: make(chan struct{}),
-		countsWanted: make(chan struct{}, 1),
-	}
-	l.spare = spareFile{folder: d, options: &l.options, files: &l.files, writing: make(slowLock, 1)}
-	l.mu.tail.bytesMax, l.mu.tail.cacheMax, l.mu.unsyncedNotes = o.TailBytes, o.TailBytes, make(map[string]uint64)
-	w := &writer{log: l}
+
+	w := &writer{log: newLog(folder{o.Files, dir}, o, unlock)}
 	if err := w.load(); err != nil {
 		if w.file != nil {
 			w.file.Close()
@@ -107,6 +101,29 @@ func open(dir string, o Options) (*writer, error) {
 		return nil, errors.Join(err, unlock())
 	}
 	return w, nil
+}
+
+// newLog returns a log that has not read its folder yet.
+func newLog(d folder, o Options, unlock func() error) *Log {
+	l := &Log{
+		folder:         d,
+		options:        o,
+		unlock:         unlock,
+		notes:          noteFile{folder: d, table: newNoteTable()},
+		compactor:      compactor{running: make(slowLock, 1)},
+		wake:           make(chan struct{}, 1),
+		writerDone:     make(chan struct{}),
+		retry:          make(chan struct{}, 1),
+		memoryPressure: make(chan struct{}, 1),
+		countsWanted:   make(chan struct{}, 1),
+		loneNotes:      make(chan loneNote),
+	}
+
+	l.spare = spareFile{folder: d, options: &l.options, files: &l.files, writing: make(slowLock, 1)}
+	l.mu.tail.bytesMax = o.TailBytes
+	l.mu.tail.cacheMax = o.TailBytes
+	l.mu.unsyncedNotes = make(map[string]uint64)
+	return l
 }
 
 // load reads the folder and prepares the log for new records. It changes nothing before it has read everything.
@@ -120,11 +137,18 @@ func (w *writer) load() error {
 	if err != nil {
 		return err
 	}
-	l.mu.checkpoint, l.end = checkpoint, loadEndMarker(l.folder)
+
+	l.mu.checkpoint = checkpoint
+	l.end = loadEndMarker(l.folder)
 	listed := l.judgeCheckpoint()
-	if err := cmp.Or(l.notes.load(), l.notes.checkComplete(listed.Notes), l.ownTimestamps.load(l.folder)); err != nil {
+
+	notesErr := l.notes.load()
+	incompleteErr := l.notes.checkComplete(listed.Notes)
+	timestampsErr := l.ownTimestamps.load(l.folder)
+	if err := cmp.Or(notesErr, incompleteErr, timestampsErr); err != nil {
 		return err
 	}
+
 	last, covered, err := l.loadSegments(found, &listed)
 	if err != nil {
 		return err
@@ -136,30 +160,60 @@ func (w *writer) load() error {
 	if err := l.notes.checkNotAheadOfLog(max(next, listed.Done)); err != nil {
 		return err
 	}
-	if err := cmp.Or(l.cleanUpAfterCrash(covered), l.end.sync(), l.notes.rewriteLastFrame()); err != nil {
+
+	if err := w.repair(&listed, last, covered, next); err != nil {
 		return withDiskErrorHint(err)
 	}
-	l.judgeContents(&listed, last)
+	return withDiskErrorHint(w.beginWriting(&listed, next))
+}
+
+// repair makes durable what load has read, and completes the verdict. last and covered are the results of loadSegments, and next is
+// the position after the last record.
+func (w *writer) repair(listed *manifest, last *segmentScan, covered []string, next uint64) error {
+	l := w.log
+	cleanUpErr := l.cleanUpAfterCrash(covered)
+	markerErr := l.end.sync()
+	notesErr := l.notes.rewriteLastFrame()
+	if err := cmp.Or(cleanUpErr, markerErr, notesErr); err != nil {
+		return err
+	}
+
+	l.judgeContents(listed, last)
 	if last != nil && !last.compacted {
 		if err := w.reopenLastSegment(last); err != nil {
-			return withDiskErrorHint(err)
+			return err
 		}
 	}
+
 	// Notes that were read from a finished segment must be saved before it can be removed. On a full disk the writer does that.
 	if err := l.notes.save(next - 1); err != nil && !syserr.IsDiskFull(err) {
-		return withDiskErrorHint(err)
-	}
-	// The checkpoints and the notes also know the positions of a segment that was deleted.
-	begin := l.options.firstPosition(max(next, listed.End, listed.Done, l.notes.through.Load()+1))
-	l.mu.next, l.mu.synced, l.mu.checkpointed = begin, begin-1, begin
-	if w.file == nil || w.segmentFull() || begin > next {
-		err := w.startSegment(begin)
-		w.failed = err != nil
-		if w.file == nil || !syserr.IsDiskFull(err) { // otherwise the writer tries again, while readers can read
-			return withDiskErrorHint(err)
-		}
+		return err
 	}
 	return nil
+}
+
+// beginWriting chooses the first position of this process, and begins a segment unless the last one can be continued. next is the
+// position after the last record.
+func (w *writer) beginWriting(listed *manifest, next uint64) error {
+	l := w.log
+	// The checkpoints and the notes also know the positions of a segment that was deleted.
+	firstUnused := max(next, listed.End, listed.Done, l.notes.through.Load()+1)
+	begin := l.options.firstPosition(firstUnused)
+	l.mu.next = begin
+	l.mu.synced = begin - 1
+	l.mu.checkpointed = begin
+
+	needsSegment := w.file == nil || w.segmentFull() || begin > next
+	if !needsSegment {
+		return nil
+	}
+
+	err := w.startSegment(begin)
+	w.failed = err != nil
+	if w.file != nil && syserr.IsDiskFull(err) {
+		return nil // the writer tries again, while readers can read
+	}
+	return err
 }
 
 // loadSegments reads the segments and adds them to the log. It returns the last one, and the files that a compacted segment has replaced.
@@ -173,14 +227,18 @@ func (l *Log) loadSegments(found []segmentScan, listed *manifest) (last *segment
 			covered = append(covered, s.name())
 			continue
 		}
-		s.visit, s.notesThrough = l.notes.addIfMissing, l.notes.through.Load()
+
+		s.visit = l.notes.addIfMissing
+		s.notesThrough = l.notes.through.Load()
 		if err := s.findRecords(l.folder, true); err != nil {
 			return nil, nil, errors.Join(annotateError(s.path, err), l.end.checkSingle())
 		}
 		if err := listed.checkNotReturned(s.segment, true); err != nil {
 			return nil, nil, err
 		}
-		last, l.mu.segments = s, append(l.mu.segments, s.segment)
+
+		last = s
+		l.mu.segments = append(l.mu.segments, s.segment)
 		l.mu.bytes += s.bytes
 	}
 	return last, covered, nil
@@ -191,6 +249,7 @@ func (l *Log) cleanUpAfterCrash(covered []string) error {
 	if err := l.folder.sync(); err != nil {
 		return err
 	}
+
 	l.folder.remove(compactedName) // it seldom exists, and only takes room
 	for _, name := range covered {
 		if err := l.folder.remove(name); err != nil {
@@ -223,37 +282,52 @@ func (l *Log) judgeCheckpoint() manifest {
 	l.verdict.addIf(Copied, isCopy(l.folder, l.end, &m))
 	if l.end.isForeign(&m) {
 		l.verdict.Altered |= Overwritten
-		l.mu.checkpoint, m = nil, manifest{}
+		l.mu.checkpoint = nil
+		m = manifest{}
 	}
 	return m
 }
 
 // judgeContents completes the verdict. last is the newest segment, or nil.
 func (l *Log) judgeContents(m *manifest, last *segmentScan) {
-	v, holes := &l.verdict, l.findLostRanges(m)
+	v := &l.verdict
+	holes := l.findLostRanges(m)
 	for i, h := range holes {
-		if v.Last = max(v.Last, h.Last); i == 0 || h.First < v.First {
+		v.Last = max(v.Last, h.Last)
+		if i == 0 || h.First < v.First {
 			v.First = h.First
 		}
 	}
+
 	v.Crashed = last != nil && !last.closed
 	v.LostRefused, v.RefusedErr = l.countLostRefused()
-	v.addIf(MissingCheckpoint, l.mu.checkpoint == nil && slices.ContainsFunc(l.mu.segments, func(s *segment) bool { return s.count(0) > 0 }))
+
+	lacksCheckpoint := l.mu.checkpoint == nil
+	hasRecords := slices.ContainsFunc(l.mu.segments, func(s *segment) bool { return s.count(0) > 0 })
+	onlyMarkerIsLeft := last == nil && lacksCheckpoint && l.end.inherited.Position > 0
+	endsEarly := last != nil && last.last+1 < m.End
+
+	v.addIf(MissingCheckpoint, lacksCheckpoint && hasRecords)
 	v.addIf(MissingRecords, len(holes) > 0)
-	v.addIf(Deleted, last == nil && l.mu.checkpoint == nil && !v.Has(Overwritten) && l.end.inherited.Position > 0)
+	v.addIf(Deleted, onlyMarkerIsLeft && !v.Has(Overwritten))
 	v.addIf(DroppedEnd, last != nil && last.unfinished)
 	v.addIf(EmptiedNotes, l.notes.emptied && m.Notes > 0)
 	v.addIf(Overwritten, l.end.showsOlderFiles(m, l.mu.segments))
-	v.addIf(Overwritten, last != nil && last.last+1 < m.End && len(holes) == 0) // the records that it lacks were sent, but their notes may be lost
+	v.addIf(Overwritten, endsEarly && len(holes) == 0) // the records that it lacks were sent, but their notes may be lost
 	v.addIf(MissingRefused, v.LostRefused > 0)
 }
 
 // findLostRanges sets the log's holes from the manifest of its checkpoints and the segments that Open has found. It returns the new ones.
 func (l *Log) findLostRanges(v *manifest) (holes []lostRange) {
+	l.mu.serial = v.Serial
+	l.mu.done = v.Done
+	l.mu.refused = v.Refused
+
 	holes = v.missingIn(l.mu.segments)
-	l.mu.serial, l.mu.done, l.mu.refused = v.Serial, v.Done, v.Refused
 	for _, s := range l.mu.segments {
-		if gaps := s.last + 1 - s.first - s.count(0); s.serial > v.Serial && gaps > 0 {
+		gaps := s.last + 1 - s.first - s.count(0)
+		isNewerThanCheckpoint := s.serial > v.Serial
+		if isNewerThanCheckpoint && gaps > 0 {
 			holes = append(holes, lostRange{s.first, s.last, gaps})
 		}
 		l.mu.serial = max(l.mu.serial, s.serial)
@@ -261,9 +335,18 @@ func (l *Log) findLostRanges(v *manifest) (holes []lostRange) {
 	if len(holes) > 0 {
 		l.mu.serial++ // a compaction may cover the holes before they are saved: its gaps must then count as well
 	}
-	for l.holes = slices.Concat(v.Holes, holes); len(l.holes) > holesMax; l.holes = l.holes[1:] {
-		a, b := l.holes[0], l.holes[1]
-		l.holes[1] = lostRange{min(a.First, b.First), max(a.Last, b.Last), a.Count + b.Count}
+
+	l.holes = joinOldestHoles(slices.Concat(v.Holes, holes))
+	return holes
+}
+
+// joinOldestHoles joins the first holes, in place, until at most holesMax are left.
+func joinOldestHoles(holes []lostRange) []lostRange {
+	for len(holes) > holesMax {
+		a := holes[0]
+		b := holes[1]
+		holes[1] = lostRange{First: min(a.First, b.First), Last: max(a.Last, b.Last), Count: a.Count + b.Count}
+		holes = holes[1:]
 	}
 	return holes
 }
@@ -279,7 +362,9 @@ func (l *Log) Verdict() Verdict { return l.verdict }
 func (l *Log) CountLost(from, to uint64) int {
 	var count uint64
 	for _, h := range l.holes {
-		if first, end := max(h.First, from), min(h.Last+1, to); first < end {
+		first := max(h.First, from)
+		end := min(h.Last+1, to)
+		if first < end {
 			count += min(h.Count, end-first)
 		}
 	}

@@ -32,7 +32,10 @@ func (l *Log) Reader(from uint64) *Reader {
 // Seek continues at a position, which may be an earlier one. Positions without records are skipped.
 func (r *Reader) Seek(position uint64) {
 	r.next = max(position, 1)
-	r.left, r.frames, r.diskSegment = 0, nil, nil
+	r.left = 0
+	r.frames = nil
+	r.diskSegment = nil
+
 	if r.block != nil {
 		r.log.mu.Lock()
 		r.releaseLocked()
@@ -71,14 +74,17 @@ func (r *Reader) nextFrame() (ok bool, err error) {
 			return false, err
 		}
 	}
+
 	h, body, rest := cutFrame(r.frames)
 	r.frames = rest
 	records, ok := h.records(body)
 	if !ok || h.end() <= r.next {
 		return true, nil
 	}
+
 	r.next = max(r.next, h.first)
-	r.records, r.left = records, h.count
+	r.records = records
+	r.left = h.count
 	for skip := r.next - h.first; skip > 0; skip-- {
 		if err := r.decode(); err != nil {
 			return false, err
@@ -94,8 +100,12 @@ func (r *Reader) fillFrames() (ok bool, err error) {
 		if err != nil || s == nil {
 			return len(r.frames) > 0, err
 		}
-		if err := r.read(s, end); err != nil || len(r.frames) > 0 {
-			return err == nil, err
+
+		if err := r.read(s, end); err != nil {
+			return false, err
+		}
+		if len(r.frames) > 0 {
+			return true, nil
 		}
 	}
 }
@@ -109,40 +119,52 @@ func (r *Reader) tryReadFromMemory() (s *segment, end int64, err error) {
 	if l.mu.closed {
 		return nil, 0, ErrClosed
 	}
+
+	// The current block may have got more frames.
 	if r.block != nil && r.until < l.readableBytesLocked(r.block) {
 		r.takeFramesLocked(r.until)
 		return nil, 0, nil
 	}
-	i := sort.Search(len(l.mu.segments), func(i int) bool { return l.mu.segments[i].last >= r.next })
-	for ; i < len(l.mu.segments) && l.mu.segments[i].compacted; i++ {
-		s = l.mu.segments[i]
-		if next, ok := s.nextPosition(r.next); ok {
+
+	// A compacted segment is always read from the disk: memory still has the records that were dropped.
+	segments := l.mu.segments
+	i := sort.Search(len(segments), func(i int) bool { return segments[i].last >= r.next })
+	for ; i < len(segments) && segments[i].compacted; i++ {
+		compacted := segments[i]
+		if next, ok := compacted.nextPosition(r.next); ok {
 			r.next = next
-			r.releaseLocked() // memory still has the records that were dropped
-			return r.openLocked(s), s.bytes, nil
+			r.releaseLocked()
+			return r.openLocked(compacted), compacted.bytes, nil
 		}
-		r.next = s.last + 1
+		r.next = compacted.last + 1
 	}
-	if s = nil; i < len(l.mu.segments) {
-		s = l.mu.segments[i]
+
+	// Skip the positions without records.
+	switch {
+	case i < len(segments):
+		s = segments[i]
 		r.next = max(r.next, s.first)
-	} else if blocks := l.mu.tail.blocks; len(blocks) > 0 { // the records in between were released
-		r.next = max(r.next, blocks[0].first)
-	} else { // the next segment could not be begun yet
+	case len(l.mu.tail.blocks) > 0: // the records in between were released
+		r.next = max(r.next, l.mu.tail.blocks[0].first)
+	default: // the next segment could not be begun yet
 		r.next = max(r.next, l.mu.synced+1)
 	}
 	if r.next > l.readablePositionLocked() {
 		return nil, 0, l.mu.err
 	}
+
 	r.releaseLocked()
-	if b := l.mu.tail.find(r.next); b != nil {
-		l.readableBytesLocked(b)
-		r.block, r.diskSegment = b, nil
-		b.readers++
-		r.takeFramesLocked(0)
-		return nil, 0, nil
+	b := l.mu.tail.find(r.next)
+	if b == nil {
+		return r.openLocked(s), s.bytes, nil
 	}
-	return r.openLocked(s), s.bytes, nil
+
+	l.readableBytesLocked(b) // closes its open frame, if the log spills
+	r.block = b
+	r.diskSegment = nil
+	b.readers++
+	r.takeFramesLocked(0)
+	return nil, 0, nil
 }
 
 // openLocked prepares the reading of a segment, and returns it.
@@ -175,12 +197,15 @@ func (r *Reader) read(s *segment, end int64) error {
 	if s.removed {
 		return nil
 	}
+
 	f, _, err := r.log.folder.open(s.name(), os.O_RDONLY)
 	if err != nil {
 		return withDiskErrorHint(err)
 	}
 	defer f.Close()
-	r.disk.file, r.disk.end = f, end
+
+	r.disk.file = f
+	r.disk.end = end
 	begin := r.disk.offset
 	r.frames, err = r.disk.next()
 	if errors.Is(err, errInvalidFrame) || errors.Is(err, io.EOF) {
@@ -189,8 +214,10 @@ func (r *Reader) read(s *segment, end int64) error {
 	if err != nil {
 		return withDiskErrorHint(err)
 	}
+
 	r.log.mu.Lock()
 	defer r.log.mu.Unlock()
-	s.addIndexEntry(indexEntry{decodeFrameHeader(r.frames).first, begin})
+	first := decodeFrameHeader(r.frames).first
+	s.addIndexEntry(indexEntry{position: first, offset: begin})
 	return nil
 }

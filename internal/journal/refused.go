@@ -40,14 +40,17 @@ type RefusedLog struct {
 
 // OpenRefused opens the log's RefusedDir. This log's lock covers both. Each has BytesMax for itself.
 func (l *Log) OpenRefused() (*RefusedLog, error) {
-	dir, o := l.folder.path(RefusedDir), Options{BytesMax: l.options.BytesMax, TailBytes: l.options.TailBytes, Files: l.options.Files, sharedSpare: &l.spare}
+	dir := l.folder.path(RefusedDir)
+	o := Options{BytesMax: l.options.BytesMax, TailBytes: l.options.TailBytes, Files: l.options.Files, sharedSpare: &l.spare}
 	nested, err := Open(dir, o)
-	if syserr.IsDiskFull(err) && l.spare.release() {
+	madeRoom := syserr.IsDiskFull(err) && l.spare.release()
+	if madeRoom {
 		nested, err = Open(dir, o)
 	}
 	if err != nil {
 		return nil, err
 	}
+
 	copies, err := l.FindRefusedCopies()
 	if err != nil {
 		return nil, errors.Join(err, nested.Close())
@@ -57,20 +60,28 @@ func (l *Log) OpenRefused() (*RefusedLog, error) {
 
 // FindRefusedCopies returns the records that are both in the log and in its RefusedDir: their positions there, by their positions here.
 func (l *Log) FindRefusedCopies() (map[uint64]uint64, error) {
-	copies, reader := make(map[uint64]uint64), l.Reader(0)
+	copies := make(map[uint64]uint64)
+	reader := l.Reader(0)
 	defer reader.Seek(0) // releases its buffer
+
 	err := readRefused(l.folder, func(at uint64, refused *Record) error {
 		if refused.Tag == 0 || !l.Has(refused.Tag) {
 			return nil
 		}
+
 		reader.Seek(refused.Tag)
 		r, position, ok, err := reader.TryNext()
-		if ok && position == refused.Tag && r.Topic == refused.Topic && bytes.Equal(r.Key, refused.Key) && bytes.Equal(r.Value, refused.Value) {
+		if ok && position == refused.Tag && hasSameContent(r, refused) {
 			copies[position] = at
 		}
 		return err
 	})
 	return copies, err
+}
+
+// hasSameContent reports whether two records have the same topic, key and value.
+func hasSameContent(a, b *Record) bool {
+	return a.Topic == b.Topic && bytes.Equal(a.Key, b.Key) && bytes.Equal(a.Value, b.Value)
 }
 
 // Add appends the parent's record at a position, with the reason, unless this log has it. It returns its position in this log.
@@ -81,7 +92,9 @@ func (l *RefusedLog) Add(ctx context.Context, position uint64, r Record, reason 
 	if found {
 		return at, nil
 	}
-	r.Tag, r.Headers = position, append(slices.Clip(r.Headers), Header{Key: reasonHeader, Value: []byte(reason)})
+
+	r.Tag = position
+	r.Headers = append(slices.Clip(r.Headers), Header{Key: reasonHeader, Value: []byte(reason)})
 	return l.AppendGroup(ctx, RecordGroup{Records: []Record{r}})
 }
 
@@ -91,7 +104,9 @@ func (l *RefusedLog) Store(ctx context.Context, position uint64, r Record, reaso
 	if err != nil {
 		return err
 	}
-	if err = l.WaitStored(ctx, at); err != nil { // the record may still be written, and the caller may try again
+
+	err = l.WaitStored(ctx, at)
+	if err != nil { // the record may still be written, and the caller may try again
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		l.copies[position] = at
@@ -127,6 +142,7 @@ func (l *Log) countLostRefused() (lost uint64, err error) {
 	if known == 0 {
 		return 0, nil
 	}
+
 	_, last, err := summarizeRefused(l.folder)
 	if err != nil || last >= known {
 		return 0, err
@@ -137,7 +153,8 @@ func (l *Log) countLostRefused() (lost uint64, err error) {
 // summarizeRefused returns the number of readable records in the RefusedDir of the log in a folder, and the position of the last one or 0.
 func summarizeRefused(d folder) (count int64, last uint64, err error) {
 	err = readRefused(d, func(position uint64, _ *Record) error {
-		count, last = count+1, position
+		count++
+		last = position
 		return nil
 	})
 	return count, last, err
@@ -152,9 +169,11 @@ func CountRefused(dir string) (count int64, err error) {
 // readRefused calls visit for the readable records in the RefusedDir of the log in a folder, if there is one.
 func readRefused(d folder, visit func(position uint64, r *Record) error) (err error) {
 	c := newContents(d.sub(RefusedDir))
-	if c.found, err = listSegments(c.folder); errors.Is(err, fs.ErrNotExist) {
+	c.found, err = listSegments(c.folder)
+	if errors.Is(err, fs.ErrNotExist) {
 		return nil
-	} else if err != nil {
+	}
+	if err != nil {
 		return err
 	}
 	return c.Read(visit)

@@ -62,7 +62,8 @@ func (s *segment) addFrame(first uint64, count uint32, bytes int64) {
 	s.last = first + uint64(count) - 1
 	s.bytes += bytes
 	if s.compacted && count > 0 {
-		s.runs, s.records = appendSpan(s.runs, positionRange{first, s.last}), s.records+uint64(count)
+		s.runs = appendSpan(s.runs, positionRange{first, s.last})
+		s.records += uint64(count)
 	}
 }
 
@@ -90,7 +91,9 @@ func (s *segment) spansFrom(from uint64) iter.Seq[positionRange] {
 			}
 			return
 		}
-		for _, run := range s.runs[sort.Search(len(s.runs), func(i int) bool { return s.runs[i].last >= from }):] {
+
+		start := sort.Search(len(s.runs), func(i int) bool { return s.runs[i].last >= from })
+		for _, run := range s.runs[start:] {
 			if !yield(positionRange{max(run.first, from), run.last}) {
 				return
 			}
@@ -162,6 +165,7 @@ func (s *frameReader) next() ([]byte, error) {
 		if left <= 0 {
 			return nil, io.EOF
 		}
+
 		want = min(want, left)
 		if int64(cap(s.buf)) < want {
 			s.buf = make([]byte, want)
@@ -170,6 +174,7 @@ func (s *frameReader) next() ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
+
 		b := s.buf[:n]
 		whole, err := validFramesSize(b, s.seed)
 		if whole > 0 {
@@ -179,6 +184,8 @@ func (s *frameReader) next() ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
+
+		// b has only a part of the first frame: read again, with the size of that frame.
 		if n < frameHeaderBytes {
 			return nil, errInvalidFrame
 		}
@@ -200,6 +207,7 @@ func (s *frameReader) forEach(visit func(h frameHeader, body []byte) error) erro
 		if err != nil {
 			return err
 		}
+
 		for len(frames) > 0 {
 			h := decodeFrameHeader(frames)
 			if err := visit(h, frames[frameHeaderBytes:h.size()]); err != nil {
@@ -215,12 +223,14 @@ func (s *frameReader) forEach(visit func(h frameHeader, body []byte) error) erro
 func validFramesSize(b []byte, seed uint32) (whole int64, err error) {
 	for {
 		size, err := checkFrame(b[whole:], seed)
-		if whole > 0 && (err != nil || size == 0) {
+		if err == nil && size != 0 {
+			whole += size
+			continue
+		}
+
+		if whole > 0 {
 			return whole, nil
 		}
-		if err != nil || size == 0 {
-			return 0, err
-		}
-		whole += size
+		return 0, err
 	}
 }

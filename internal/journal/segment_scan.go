@@ -67,12 +67,14 @@ func listSegments(d folder) ([]segmentScan, error) {
 	if err != nil {
 		return nil, withDiskErrorHint(err)
 	}
+
 	var found []segmentScan
 	for _, name := range names {
 		if first, ok := parseSegmentName(name); ok {
 			found = append(found, segmentScan{segment: newSegment(d.dir, first)})
 		}
 	}
+
 	slices.SortFunc(found, func(a, b segmentScan) int { return cmp.Compare(a.first, b.first) })
 	if len(found) > 0 {
 		found[len(found)-1].newest = true
@@ -116,27 +118,39 @@ func (s *segmentScan) readSyncMarker() (ended bool, err error) {
 	if _, err := readAt(s.file, b, begin); err != nil {
 		return false, err
 	}
+
 	size, err := checkFrame(b, checksumSeed(s.first))
 	h := decodeFrameHeader(b)
-	if err != nil || size == 0 || h.kind != syncedFrame || h.first != h.synced+1 || h.first < s.first {
+	isValid := err == nil && size != 0
+	isMarker := h.kind == syncedFrame && h.first == h.synced+1 && h.first >= s.first
+	if !isValid || !isMarker {
 		return false, nil // the caller reads the file and finds the reason
 	}
-	if s.closed = h.flags&flagCleanShutdown != 0; h.flags&flagHasNotes != 0 && h.synced > s.notesThrough {
+
+	s.closed = h.flags&flagCleanShutdown != 0
+	hasUnsavedNotes := h.flags&flagHasNotes != 0 && h.synced > s.notesThrough
+	if hasUnsavedNotes {
 		return false, nil
 	}
-	s.last, s.synced = h.synced, h.synced
-	s.lastGroupOffset, s.bytes = begin, s.size
+
+	s.last = h.synced
+	s.synced = h.synced
+	s.lastGroupOffset = begin
+	s.bytes = s.size
 	return true, nil
 }
 
 // readHeader begins the scan of a file: it reads and checks the header.
 func (s *segmentScan) readHeader(f File, size int64) error {
-	s.file, s.size = f, size
+	s.file = f
+	s.size = size
+
 	b := make([]byte, segmentHeaderBytes)
 	n, err := readAt(f, b, 0)
 	if err != nil {
 		return err
 	}
+
 	s.synced = s.last
 	err = checkSegmentHeader(b[:n], s.first)
 	if errors.Is(err, errInvalidHeader) && n < segmentHeaderBytes {
@@ -145,8 +159,10 @@ func (s *segmentScan) readHeader(f File, size int64) error {
 	if errors.Is(err, errInvalidHeader) {
 		return &DamageError{Path: s.path, First: s.first, Last: s.last, resumeOffset: segmentHeaderBytes}
 	}
+
 	if err == nil && binary.LittleEndian.Uint32(b[12:]) == compactedVersion {
-		s.compacted, s.newest = true, false
+		s.compacted = true
+		s.newest = false
 	}
 	return err
 }
@@ -156,50 +172,75 @@ func (s *segmentScan) read() error {
 	for again := false; ; again = true {
 		before := s.bytes
 		err := s.scan()
-		if err == nil && !s.newest && (s.lastGroupOffset == 0 || s.synced < s.last || s.compacted && s.bytes < compactedBytesMin) {
+		if err == nil && !s.newest && s.lacksEnd() {
 			return &DamageError{Path: s.path, Offset: s.bytes, First: s.last + 1, Last: unboundedPosition}
 		}
 		if !errors.Is(err, errInvalidFrame) {
 			return err
 		}
+
+		// A frame that looks damaged may just have been written, so it counts only if a second scan stops there too.
 		err = s.classifyInvalidFrame()
-		if err == nil || again && s.bytes == before { // otherwise the frame may just have been written
+		stoppedTwice := again && s.bytes == before
+		if err == nil || stoppedTwice {
 			return err
 		}
 	}
+}
+
+// lacksEnd reports whether the frames that were read do not end as those of a finished file do.
+func (s *segmentScan) lacksEnd() bool {
+	hasNoFrame := s.lastGroupOffset == 0
+	endsUnsynced := s.synced < s.last
+	isTooShort := s.compacted && s.bytes < compactedBytesMin
+	return hasNoFrame || endsUnsynced || isTooShort
 }
 
 // scan reads frames until the end, or returns errInvalidFrame.
 func (s *segmentScan) scan() error {
 	frames := frameReader{file: s.file, seed: checksumSeed(s.first), offset: s.bytes, end: s.size}
-	return frames.forEach(func(h frameHeader, body []byte) error {
-		if h.kind == compactedFrame && len(body) >= 8 {
-			s.compacted, s.newest, s.serial = true, false, binary.LittleEndian.Uint64(body)
+	return frames.forEach(s.scanFrame)
+}
+
+// scanFrame adds the file's next frame to the segment, or returns errInvalidFrame if its positions do not follow those before it.
+func (s *segmentScan) scanFrame(h frameHeader, body []byte) error {
+	if h.kind == compactedFrame && len(body) >= 8 {
+		s.compacted = true
+		s.newest = false
+		s.serial = binary.LittleEndian.Uint64(body)
+	}
+
+	goesBack := h.first <= s.last
+	leavesGap := h.first > s.last+1
+	if goesBack || (leavesGap && !s.compacted) {
+		return errInvalidFrame
+	}
+
+	if s.visit != nil {
+		if err := s.visit(h, body); err != nil {
+			return err
 		}
-		if h.first <= s.last || h.first > s.last+1 && !s.compacted {
-			return errInvalidFrame
-		}
-		if s.visit != nil {
-			if err := s.visit(h, body); err != nil {
-				return err
-			}
-		}
-		if s.lastGroupOffset == 0 || h.synced != s.synced {
-			s.lastGroupOffset, s.synced = s.bytes, h.synced
-		}
-		s.addFrame(h.first, h.count, h.size())
-		return nil
-	})
+	}
+
+	beginsGroup := s.lastGroupOffset == 0 || h.synced != s.synced
+	if beginsGroup {
+		s.lastGroupOffset = s.bytes
+		s.synced = h.synced
+	}
+	s.addFrame(h.first, h.count, h.size())
+	return nil
 }
 
 // classifyInvalidFrame decides whether an invalid frame is an unfinished end or damage.
 func (s *segmentScan) classifyInvalidFrame() error {
 	if s.newest {
-		if _, proof, err := s.findValidFrame(s.last + 1); err != nil || proof == 0 {
+		_, proof, err := s.findValidFrame(s.last + 1)
+		if err != nil || proof == 0 {
 			s.unfinished = s.beginsNextRecord()
 			return err
 		}
 	}
+
 	h, offset, err := s.findValidFrame(0)
 	if err != nil {
 		return err
@@ -228,14 +269,18 @@ func (s *segmentScan) findValidFrame(synced uint64) (h frameHeader, offset int64
 		if err != nil {
 			return h, 0, err
 		}
+
 		for i := 0; i+frameHeaderBytes <= n; i++ {
-			if first := binary.LittleEndian.Uint64(b[i+16:]); first <= s.last || !s.compacted && first-s.last > uint64(s.size) {
+			first := binary.LittleEndian.Uint64(b[i+16:])
+			isTooFarAhead := !s.compacted && first-s.last > uint64(s.size)
+			if first <= s.last || isTooFarAhead {
 				continue // this check alone rules out most offsets
 			}
 			h := decodeFrameHeader(b[i:])
 			if h.synced < synced || h.synced >= h.first {
 				continue
 			}
+
 			one := frameReader{file: s.file, seed: checksumSeed(s.first), offset: at + int64(i), end: s.size}
 			if _, err := one.next(); err == nil {
 				return h, at + int64(i), nil

@@ -43,23 +43,31 @@ func (p *spareFile) withFileLocked(flag int, do func(f File, size int64) error) 
 func (p *spareFile) becomeSegment(s *segment) (f File, extent int64, err error) {
 	p.files.Lock()
 	defer p.files.Unlock()
+
 	p.reserved.Store(false)
 	err = p.withFileLocked(os.O_CREATE, func(f File, size int64) error {
-		// The size of a segment whose last frame was very large must not pass to the next one.
-		if usual := max(p.options.SegmentBytes, p.options.ReserveBytes); size > usual+p.options.SegmentBytes {
-			if err := f.Truncate(usual); err != nil {
-				return err
-			}
-		}
-		return writeAndSync(f, segmentHeader(s.first), 0)
+		return p.writeHeader(f, size, s.first)
 	})
-	if err == nil {
-		err = p.folder.install(spareName, s.name())
-	}
 	if err != nil {
 		return nil, 0, err
 	}
+
+	if err := p.folder.install(spareName, s.name()); err != nil {
+		return nil, 0, err
+	}
 	return p.folder.open(s.name(), os.O_RDWR)
+}
+
+// writeHeader gives the file, which has size bytes, the header of the segment that begins at a position.
+func (p *spareFile) writeHeader(f File, size int64, first uint64) error {
+	// The size of a segment whose last frame was very large must not pass to the next one.
+	usual := max(p.options.SegmentBytes, p.options.ReserveBytes)
+	if size > usual+p.options.SegmentBytes {
+		if err := f.Truncate(usual); err != nil {
+			return err
+		}
+	}
+	return writeAndSync(f, segmentHeader(first), 0)
 }
 
 // recycleLocked makes a segment's file the spare file. It calls renamed before that is durable.
@@ -70,7 +78,9 @@ func (p *spareFile) recycleLocked(s *segment, renamed func()) error {
 	}
 	renamed()
 	err := p.folder.sync()
-	p.mayBeSegment = p.mayBeSegment || err != nil
+	if err != nil {
+		p.mayBeSegment = true
+	}
 	return err
 }
 
@@ -79,6 +89,7 @@ func (p *spareFile) ensureReserve() error {
 	if p.options.ReserveBytes == 0 || p.reserved.Load() {
 		return nil
 	}
+
 	p.files.Lock()
 	defer p.files.Unlock()
 	err := p.withFileLocked(os.O_CREATE, func(f File, size int64) (err error) {
@@ -104,7 +115,11 @@ func (p *spareFile) withReserve(write func() error) error {
 
 // freeSpace frees space that no record needs, and reports whether there was any.
 func (p *spareFile) freeSpace() bool {
-	return p.shrink() || p.options.sharedSpare != nil && p.options.sharedSpare.release()
+	if p.shrink() {
+		return true
+	}
+	shared := p.options.sharedSpare
+	return shared != nil && shared.release()
 }
 
 // shrink truncates the file to the reserve, and reports whether that freed space.
@@ -112,7 +127,10 @@ func (p *spareFile) shrink() (freed bool) {
 	p.files.Lock()
 	defer p.files.Unlock()
 	p.withFileLocked(0, func(f File, size int64) error {
-		freed = size > p.options.ReserveBytes && f.Truncate(p.options.ReserveBytes) == nil
+		if size > p.options.ReserveBytes {
+			err := f.Truncate(p.options.ReserveBytes)
+			freed = err == nil
+		}
 		return nil
 	})
 	return freed

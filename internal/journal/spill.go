@@ -21,10 +21,11 @@ func NextGeneration(position uint64) uint64 { return (Generation(position) + 1) 
 
 // firstPosition returns the first position of a process, given the position after the last record.
 func (o *Options) firstPosition(next uint64) uint64 {
-	if !o.spills() && (!o.Generations || next == 1) {
-		return next
+	beginsGeneration := o.spills() || (o.Generations && next != 1)
+	if beginsGeneration {
+		return NextGeneration(next)
 	}
-	return NextGeneration(next)
+	return next
 }
 
 // PreserveShutdownState makes the next process get the same Verdict.Crashed. It is for a process that sends nothing, and so does not deal
@@ -92,12 +93,14 @@ func (l *Log) writableLocked() bool {
 // ReleaseBefore records that this process no longer needs any record before a position. It reports whether that freed memory.
 func (l *Log) ReleaseBefore(before uint64) bool {
 	before = l.removablePosition(before)
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.mu.released = max(l.mu.released, before)
 	if !l.options.spills() || before <= l.mu.synced+1 {
 		return false
 	}
+
 	gone := l.dropFramesLocked(before)
 	l.mu.synced = before - 1
 	l.notifyChangedLocked()

@@ -61,7 +61,8 @@ func (w *writer) awaitRecords() {
 			for i := range lone.notes {
 				w.log.notes.put(&lone.notes[i])
 			}
-			lone.saved <- withDiskErrorHint(w.log.notes.save(w.segment.last))
+			err := w.log.notes.save(w.segment.last)
+			lone.saved <- withDiskErrorHint(err)
 		}
 	}
 }
@@ -69,36 +70,56 @@ func (w *writer) awaitRecords() {
 // commitGroup stores all records that were appended since the last round, and reports whether another round may follow. Records that
 // could not be stored are left to that.
 func (w *writer) commitGroup() bool {
-	l := w.log
 	writable, ending := w.takeFrames()
-	left, err := w.frames, w.truncateToSynced()
+
+	left := w.frames
+	err := w.truncateToSynced()
 	if err == nil {
 		left, err = w.storeFrames(left)
 	}
-	if err == nil && ending {
-		err = w.finishLastSegment(writable)
-	}
-	if syserr.IsDiskFull(err) && ending && writable && len(left) == 0 {
-		err = nil // the missing frame would only save the next process some work
-	}
+
 	if ending {
-		w.requeueFrames(left, nil)
-		if err != nil {
-			l.fail(withDiskErrorHint(err))
-		}
-		w.file.Close() // the records in it were synced, or never will be
+		w.endLastRound(left, writable, err)
 		return false
 	}
+	w.endRound(left, err)
+	return true
+}
+
+// endRound prepares the next round. left are the frames that could not be stored, and err is the reason.
+func (w *writer) endRound(left []frame, err error) {
+	l := w.log
 	w.failed = err != nil
-	if w.retryAtOnce = syserr.IsDiskFull(err) && l.spare.freeSpace() && !w.retryAtOnce; w.retryAtOnce {
+
+	madeRoom := syserr.IsDiskFull(err) && l.spare.freeSpace()
+	w.retryAtOnce = madeRoom && !w.retryAtOnce
+	if w.retryAtOnce {
 		w.requeueFrames(left, nil)
 		wake(l.retry)
-		return true
+		return
 	}
-	if notify := w.requeueFrames(left, withDiskErrorHint(err)); notify != nil {
+
+	notify := w.requeueFrames(left, withDiskErrorHint(err))
+	if notify != nil {
 		notify(withDiskErrorHint(err))
 	}
-	return true
+}
+
+// endLastRound is endRound for a log that is being closed. It finishes and closes the last file.
+func (w *writer) endLastRound(left []frame, writable bool, err error) {
+	if err == nil {
+		err = w.finishLastSegment(writable)
+	}
+	isAllStored := writable && len(left) == 0
+	if syserr.IsDiskFull(err) && isAllStored {
+		err = nil // the missing frame would only save the next process some work
+	}
+
+	w.requeueFrames(left, nil)
+	if err != nil {
+		w.log.fail(withDiskErrorHint(err))
+	}
+	w.file.Close() // the records in it were synced, or never will be
 }
 
 // requeueFrames returns frames to the log for the next round, and records why the disk did not accept them. If the disk's state has
@@ -107,13 +128,19 @@ func (w *writer) requeueFrames(frames []frame, diskErr error) (notify func(error
 	l := w.log
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	l.requeueLocked(frames)
 	clear(w.frames) // drops the references to blocks
-	w.needsRoll = w.needsRoll || syserr.IsDiskFull(diskErr) && len(l.mu.segments) == 1
-	if diskErr == nil && l.mu.diskErr == nil {
+	if syserr.IsDiskFull(diskErr) && len(l.mu.segments) == 1 {
+		w.needsRoll = true
+	}
+
+	works := diskErr == nil
+	worked := l.mu.diskErr == nil
+	if works && worked {
 		return nil
 	}
-	if (diskErr == nil) != (l.mu.diskErr == nil) {
+	if works != worked {
 		notify = l.mu.onDiskError
 	}
 	l.mu.diskErr = diskErr
@@ -126,15 +153,20 @@ func (w *writer) takeFrames() (writable, ending bool) {
 	l := w.log
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	w.frames = w.frames[:0]
-	if writable = l.writableLocked(); writable {
+	writable = l.writableLocked()
+	if writable {
 		w.frames, l.mu.frames = l.mu.frames, w.frames
 	}
 	for i := range w.frames {
 		l.closeFrameLocked(&w.frames[i])
 		w.frames[i].block.readers++
 	}
-	w.needsRoll = w.needsRoll || l.mu.needsRoll
+
+	if l.mu.needsRoll {
+		w.needsRoll = true
+	}
 	l.mu.needsRoll = false
 	return writable, l.mu.closing
 }
@@ -149,12 +181,14 @@ func (w *writer) truncateToSynced() error {
 		if err := w.file.Sync(); err != nil {
 			return err
 		}
-		w.size, w.extent = w.segment.bytes, w.segment.bytes
+		w.size = w.segment.bytes
+		w.extent = w.segment.bytes
 	}
+
 	switch {
 	case w.next > 0:
 		return w.startSegment(w.next)
-	case w.segmentFull(), w.needsRoll && w.segment.last >= w.segment.first:
+	case w.segmentFull(), w.needsRoll && w.segmentHasRecords():
 		return w.startSegment(w.segment.last + 1)
 	}
 	return nil
@@ -163,14 +197,10 @@ func (w *writer) truncateToSynced() error {
 // storeFrames writes frames, and returns the remaining ones after an error.
 func (w *writer) storeFrames(frames []frame) (left []frame, err error) {
 	for len(frames) > 0 {
-		if err := w.log.ownTimestamps.save(w.log.folder); err != nil {
+		if err := w.prepareWrite(frames[0].first); err != nil {
 			return frames, err
 		}
-		if first := frames[0].first; first > w.segment.last+1 { // the records in between were released
-			if err := w.startSegment(first); err != nil {
-				return frames, err
-			}
-		}
+
 		n, err := w.write(frames)
 		if err != nil {
 			return frames, err
@@ -178,21 +208,42 @@ func (w *writer) storeFrames(frames []frame) (left []frame, err error) {
 		if err := w.file.Sync(); err != nil {
 			return frames, err
 		}
+
 		w.log.end.recordsStored(frames[n-1].last(), false) // before they are confirmed
 		w.publish(frames[:n])
 		frames = frames[n:]
-		if notes := &w.log.notes; len(notes.unsaved) >= unsavedNoteBytesMax {
-			if err := notes.save(w.segment.last); err != nil {
-				return frames, err
-			}
-		}
-		if w.segmentFull() {
-			if err := w.startSegment(w.segment.last + 1); err != nil {
-				return frames, err
-			}
+
+		if err := w.finishWrite(); err != nil {
+			return frames, err
 		}
 	}
 	return nil, nil
+}
+
+// prepareWrite stores what must be on the disk before the record at a position.
+func (w *writer) prepareWrite(first uint64) error {
+	if err := w.log.ownTimestamps.save(w.log.folder); err != nil {
+		return err
+	}
+	if first > w.segment.last+1 { // the records in between were released
+		return w.startSegment(first)
+	}
+	return nil
+}
+
+// finishWrite saves the notes if many of them wait, and begins a segment if the current one is full.
+func (w *writer) finishWrite() error {
+	notes := &w.log.notes
+	if len(notes.unsaved) >= unsavedNoteBytesMax {
+		if err := notes.save(w.segment.last); err != nil {
+			return err
+		}
+	}
+
+	if w.segmentFull() {
+		return w.startSegment(w.segment.last + 1)
+	}
+	return nil
 }
 
 // finishLastSegment completes the last file when the log is closed.
@@ -200,7 +251,7 @@ func (w *writer) finishLastSegment(writable bool) error {
 	if !writable {
 		return w.log.unwritableErr()
 	}
-	if w.segment.last >= w.segment.first {
+	if w.segmentHasRecords() {
 		w.log.end.recordsStored(w.segment.last, true)
 	}
 	if w.log.canMarkCleanShutdown() {
@@ -213,13 +264,16 @@ func (w *writer) finishLastSegment(writable bool) error {
 func (w *writer) write(frames []frame) (n int, err error) {
 	w.log.spare.writing.Lock()
 	defer w.log.spare.writing.Unlock()
+
 	if err := w.log.spare.ensureReserve(); err != nil { // each new segment uses the spare file
 		return 0, err
 	}
 	if err := w.log.notes.preallocate(maxNotesSize(frames)); err != nil {
 		return 0, err
 	}
-	synced, before := frames[0].first-1, w.size
+
+	synced := frames[0].first - 1
+	sizeBefore := w.size
 	for n < len(frames) && (n == 0 || w.size < w.log.options.SegmentBytes) {
 		f := &frames[n]
 		b := f.bytes()
@@ -234,8 +288,9 @@ func (w *writer) write(frames []frame) (n int, err error) {
 		w.size += int64(len(b))
 		n++
 	}
+
 	w.hasSyncMarker = false
-	return n, w.preallocate(w.size - before)
+	return n, w.preallocate(w.size - sizeBefore)
 }
 
 // preallocate writes zeros after a small group that made the file longer, so that the next groups do not. Their syncs then take a
@@ -244,11 +299,13 @@ func (w *writer) preallocate(group int64) error {
 	if w.size <= w.extent {
 		return nil
 	}
+
 	w.extent = w.size
 	room := min(growBytes, w.log.options.SegmentBytes-w.size)
 	if group > growBytes/4 || room <= 0 {
 		return nil
 	}
+
 	_, err := w.file.WriteAt(make([]byte, room), w.size)
 	if syserr.IsDiskFull(err) { // the space is better used for records
 		return w.file.Truncate(w.size)
@@ -265,11 +322,13 @@ func (w *writer) publish(frames []frame) {
 			l.notes.put(note)
 		}
 	}
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.needsCountsLocked() {
 		wake(l.countsWanted)
 	}
+
 	for i := range frames {
 		f := &frames[i]
 		f.block.ready = max(f.block.ready, f.end)
@@ -280,6 +339,7 @@ func (w *writer) publish(frames []frame) {
 			delete(l.mu.unsyncedNotes, f.note.Name)
 		}
 	}
+
 	l.mu.synced = max(l.mu.synced, w.segment.last)
 	l.notifyChangedLocked()
 }
@@ -291,6 +351,7 @@ func (w *writer) startSegment(first uint64) error {
 			return err
 		}
 	}
+
 	w.next = first
 	s := newSegment(w.log.folder.dir, first)
 	f, extent, err := w.log.spare.becomeSegment(s)
@@ -301,7 +362,10 @@ func (w *writer) startSegment(first uint64) error {
 		w.file.Close()
 	}
 	w.setSegment(f, s, extent)
-	w.hasSyncMarker, w.next, w.needsRoll = false, 0, false
+	w.hasSyncMarker = false
+	w.next = 0
+	w.needsRoll = false
+
 	w.log.mu.Lock()
 	defer w.log.mu.Unlock()
 	w.log.mu.segments = append(w.log.mu.segments, s)
@@ -313,12 +377,19 @@ func (w *writer) startSegment(first uint64) error {
 }
 
 func (w *writer) segmentFull() bool {
-	return w.size >= w.log.options.SegmentBytes && w.segment.last >= w.segment.first
+	return w.size >= w.log.options.SegmentBytes && w.segmentHasRecords()
 }
+
+func (w *writer) segmentHasRecords() bool { return w.segment.last >= w.segment.first }
 
 // setSegment makes a segment the current one.
 func (w *writer) setSegment(f File, s *segment, extent int64) {
-	w.file, w.segment, w.seed, w.size, w.extent, w.hasSyncMarker = f, s, checksumSeed(s.first), s.bytes, extent, true
+	w.file = f
+	w.segment = s
+	w.seed = checksumSeed(s.first)
+	w.size = s.bytes
+	w.extent = extent
+	w.hasSyncMarker = true
 }
 
 // writeSyncMarker adds a frame that says that the whole file was synced, so that damage can be distinguished from an unfinished end, and
@@ -330,6 +401,7 @@ func (w *writer) writeSyncMarker(flags uint8) error {
 	if w.hasSyncMarker && w.extent <= w.size {
 		return nil
 	}
+
 	if w.log.notes.through.Load() >= w.segment.first {
 		flags |= flagHasNotes
 	}
@@ -340,13 +412,16 @@ func (w *writer) writeSyncMarker(flags uint8) error {
 		return err
 	}
 	w.size += frameHeaderBytes
+
 	if err := w.file.Truncate(w.size); err != nil {
 		return err
 	}
 	if err := w.file.Sync(); err != nil {
 		return err
 	}
-	w.extent, w.hasSyncMarker = w.size, true
+	w.extent = w.size
+	w.hasSyncMarker = true
+
 	w.log.mu.Lock()
 	defer w.log.mu.Unlock()
 	w.segment.addFrame(last+1, 0, frameHeaderBytes)
