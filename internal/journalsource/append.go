@@ -26,41 +26,31 @@ func (s *Source) Append(
 	}
 
 	var room, counted <-chan struct{}
-	for ; ; room, counted = s.spaceFreed.next(), s.sharesCounted.next() { // before the append, so that room made in the meantime ends the wait
-		last, err := s.forwarder.Append(len(group.Records), func() (uint64, error) { return s.log.TryAppendGroup(group) }, waiterOf, result)
+	for {
+		tryAppend := func() (uint64, error) { return s.log.TryAppendGroup(group) }
+		last, err := s.forwarder.Append(len(group.Records), tryAppend, waiterOf, result)
 		if err == nil {
 			return last, nil
 		}
-		switch full, isFull := errors.AsType[*journal.FullError](err); {
+
+		full, isFull := errors.AsType[*journal.FullError](err)
+		switch {
 		case isFull && s.rejectsStuck && s.forwarder.WaitReason(group.Records[0].Topic) != nil:
 			err = s.fullError(s.timeout, full)
 		case isFull && room == nil:
-			continue
+			err = nil // try once more, with the signals
 		case isFull:
-			err = s.within(ctx, wait, func(ctx context.Context) error {
-				select {
-				case <-room:
-					return nil
-				case <-counted:
-					return nil
-				case <-s.forwarder.Closing():
-					return forwarder.ErrClosed
-				case <-ctx.Done():
-					return s.fullError(context.Cause(ctx), full)
-				}
-			})
+			err = s.within(ctx, wait, func(ctx context.Context) error { return s.waitForRoom(ctx, room, counted, full) })
 		case errors.Is(err, journal.ErrWouldBlock):
-			err = s.within(ctx, wait, func(ctx context.Context) error {
-				err := s.log.WaitForSpace(ctx, group)
-				if err != nil && s.log.Err() == nil {
-					return fmt.Errorf("%w: %w", err, errDiskBehind)
-				}
-				return err
-			})
+			err = s.within(ctx, wait, func(ctx context.Context) error { return s.waitForDisk(ctx, group) })
 		}
 		if err != nil {
 			return 0, err
 		}
+
+		// The signals are taken before the append, so that room made in the meantime ends the wait.
+		room = s.spaceFreed.next()
+		counted = s.sharesCounted.next()
 	}
 }
 
@@ -69,9 +59,33 @@ func (s *Source) within(ctx context.Context, wait *time.Duration, block func(con
 	began := time.Now()
 	ctx, cancel := context.WithTimeoutCause(ctx, max(*wait, 0), s.timeout)
 	defer cancel()
+
 	err := block(ctx)
 	if *wait >= 0 {
 		*wait = max(*wait-time.Since(began), 0)
+	}
+	return err
+}
+
+// waitForRoom waits until room or counted is closed, after which a full journal may have room.
+func (s *Source) waitForRoom(ctx context.Context, room, counted <-chan struct{}, full *journal.FullError) error {
+	select {
+	case <-room:
+		return nil
+	case <-counted:
+		return nil
+	case <-s.forwarder.Closing():
+		return forwarder.ErrClosed
+	case <-ctx.Done():
+		return s.fullError(context.Cause(ctx), full)
+	}
+}
+
+// waitForDisk waits until the journal has written enough to take a group.
+func (s *Source) waitForDisk(ctx context.Context, group journal.RecordGroup) error {
+	err := s.log.WaitForSpace(ctx, group)
+	if err != nil && s.log.Err() == nil {
+		return fmt.Errorf("%w: %w", err, errDiskBehind)
 	}
 	return err
 }
@@ -106,7 +120,8 @@ func (s *Source) fullError(cause error, full *journal.FullError) error {
 		ownTrouble = s.forwarder.WaitReason(full.Topic)
 	}
 
-	switch oldest := s.oldestPendingRecord(); {
+	oldest := s.oldestPendingRecord()
+	switch {
 	case full.Needed > full.BytesMax:
 		text = fmt.Sprintf("the record needs %d bytes, but the journal's BytesMax is %d: raise it", full.Needed, full.BytesMax)
 	case oldest == nil:
@@ -123,6 +138,7 @@ func (s *Source) fullError(cause error, full *journal.FullError) error {
 			text += "is not acknowledged yet; slow down or raise BytesMax"
 		}
 	}
+
 	if !errors.Is(cause, s.timeout) {
 		text = fmt.Sprintf("%v: %s", cause, text)
 	}

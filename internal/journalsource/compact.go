@@ -20,17 +20,21 @@ func (s *Source) compactLoop() {
 	var view savedCheckpoint
 	parse := func(text []byte) (journal.SavedCheckpoint, error) {
 		cp, err := checkpoint.Parse(text)
-		view.cp, view.saved = cp, checkpoint.NewSavedView(&cp)
+		view.saved = checkpoint.NewSavedView(&cp)
+		view.cp = cp
 		view.setProgress(s.forwarder.Progress(), log) // the segments were chosen by outcomes that may be those of a later session
 		return &view, err
 	}
-	for wasMoved := false; ; {
+
+	wasMoved := false
+	for {
 		moved := log.WasMoved() // otherwise only the next write would notice it
 		if moved && !wasMoved {
 			s.logger.Error("the journal's files are no longer in its folder: its waiting records are lost if the program stops; "+
 				"put the folder back", "dir", log.Dir())
 		}
 		wasMoved = moved
+
 		view.setProgress(s.forwarder.Progress(), log)
 		freed, err := log.Compact(parse)
 		if err != nil {
@@ -39,6 +43,7 @@ func (s *Source) compactLoop() {
 		if freed {
 			s.spaceFreed.broadcast()
 		}
+
 		select {
 		case <-s.spaceFreed.next():
 		case <-time.After(compactPause):
@@ -60,7 +65,8 @@ type savedCheckpoint struct {
 // setProgress records the progress of the current session.
 func (s *savedCheckpoint) setProgress(current *forwarder.Progress, log *journal.Log) {
 	if s.progress != current {
-		s.progress, s.from = current, log.NextPosition()
+		s.progress = current
+		s.from = log.NextPosition()
 	}
 }
 

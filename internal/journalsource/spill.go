@@ -2,6 +2,8 @@ package journalsource
 
 import (
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 )
 
 // memoryCheckInterval is the interval at which the queue is checked while memory is short.
@@ -21,44 +23,74 @@ func (s *Source) requestSpill() {
 // spillLoop writes records to disk that have waited for longer than SpillAfter, or for up to twice as long. When records
 // use too much memory, callers wait for Kafka, or for the disk if it has earlier records that must be sent first.
 func (s *Source) spillLoop() {
-	seen, since := uint64(0), time.Now()
+	var seen uint64 // the last position that was readable at the time since
+	since := time.Now()
 	writing := make(chan struct{}, 1)
 	for {
-		pause, crowd := s.log.SpillAfter(), s.log.MemoryPressure()
-		if s.log.NearMemoryLimit() {
-			pause, crowd = memoryCheckInterval, nil
-		}
-		requested := false
-		select {
-		case <-time.After(pause):
-		case <-crowd:
-		case <-s.spillRequested:
-			requested = true
-		case <-s.forwarder.Done():
+		requested, ended := s.awaitSpillCheck()
+		if ended {
 			return
 		}
 		if s.log.SyncedPosition() == s.log.ReadablePosition() {
 			continue
 		}
-		checkpointer, late := s.forwarder.Checkpointer(), false
+
+		checkpointer := s.forwarder.Checkpointer()
 		cp := checkpointer.Checkpoint()
-		s.release(s.forwarder.Progress().FirstNeededPosition(&cp), cp.At)
+		firstNeeded := s.forwarder.Progress().FirstNeededPosition(&cp)
+		s.release(firstNeeded, cp.At)
+
+		late := false
 		if time.Since(since) >= s.log.SpillAfter() {
 			late = s.log.SyncedPosition() < seen
-			seen, since = s.log.ReadablePosition(), time.Now()
+			seen = s.log.ReadablePosition()
+			since = time.Now()
 		}
-		if late || requested || s.log.NearMemoryLimit() && s.log.HasSpilledRecords() {
-			select {
-			case writing <- struct{}{}:
-				go func() { // in the background, because a full disk may block the checkpoints while Kafka makes room in memory
-					checkpointer.Sync() // does nothing if the checkpointer has ended
-					s.log.StartSpill()
-					<-writing
-				}()
-			default:
-			}
+		if late || requested || s.mustWaitForDisk() {
+			s.startSpill(checkpointer, writing)
 		}
 	}
+}
+
+// awaitSpillCheck waits until spillLoop should look at the records again. It reports whether a spill was requested, and whether the
+// forwarder has ended.
+func (s *Source) awaitSpillCheck() (requested, ended bool) {
+	pause := s.log.SpillAfter()
+	pressure := s.log.MemoryPressure()
+	if s.log.NearMemoryLimit() {
+		pause = memoryCheckInterval
+		pressure = nil
+	}
+
+	select {
+	case <-time.After(pause):
+	case <-pressure:
+	case <-s.spillRequested:
+		requested = true
+	case <-s.forwarder.Done():
+		ended = true
+	}
+	return requested, ended
+}
+
+// mustWaitForDisk reports whether memory is short, and the disk has earlier records that must be sent first.
+func (s *Source) mustWaitForDisk() bool {
+	return s.log.NearMemoryLimit() && s.log.HasSpilledRecords()
+}
+
+// startSpill saves the checkpoints and then has the records written, unless an earlier call is still doing so and holds writing.
+func (s *Source) startSpill(checkpointer *checkpoint.Checkpointer, writing chan struct{}) {
+	select {
+	case writing <- struct{}{}:
+	default:
+		return
+	}
+
+	go func() { // in the background, because a full disk may block the checkpoints while Kafka makes room in memory
+		checkpointer.Sync() // does nothing if the checkpointer has ended
+		s.log.StartSpill()
+		<-writing
+	}()
 }
 
 // release frees the records before begin, which a process with the checkpoint from a time does not need. It returns the first position that
@@ -71,11 +103,12 @@ func (s *Source) release(begin uint64, at time.Time) uint64 {
 	defer s.released.Unlock()
 	switch {
 	case begin > s.released.begin:
-		s.released.begin, s.released.at = begin, at
+		s.released.begin = begin
+		s.released.at = at
 	case !at.Before(s.released.at): // a partition without open records counts from its last record again
 		begin = s.released.begin
 	}
-	if s.log.ReleaseBefore(begin) {
+	if freed := s.log.ReleaseBefore(begin); freed {
 		s.spaceFreed.broadcast()
 	}
 	return begin

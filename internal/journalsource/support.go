@@ -15,7 +15,9 @@ func (s *Source) Refusal(topic string) error { return s.forwarder.Refusal(topic)
 // Doubts returns the topics whose records wait for the user's decision, each with the reason.
 func (s *Source) Doubts() map[string]error {
 	doubts := s.forwarder.TopicErrors()
-	maps.DeleteFunc(doubts, func(_ string, err error) bool { return !errors.As(err, new(*checkpoint.InDoubtError)) })
+	maps.DeleteFunc(doubts, func(_ string, err error) bool {
+		return !errors.As(err, new(*checkpoint.InDoubtError))
+	})
 	return doubts
 }
 
