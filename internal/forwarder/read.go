@@ -51,9 +51,16 @@ const (
 func newSourceReader(s *session) *sourceReader {
 	encoder, _ := s.Source.(Encoder)
 	return &sourceReader{
-		encoder: encoder, unencodable: make(map[*topicState]bool),
-		session: s, topics: make(map[string]*topicState), lagging: make(map[*partitionState]bool),
-		first: s.Source.ReadFrom(0), second: s.Source.ReadFrom(0), next: s.progress.next.Load(), pause: pauseMin, putTimeout: putTimeoutMax,
+		session:     s,
+		topics:      make(map[string]*topicState),
+		encoder:     encoder,
+		unencodable: make(map[*topicState]bool),
+		first:       s.Source.ReadFrom(0),
+		second:      s.Source.ReadFrom(0),
+		next:        s.progress.next.Load(),
+		lagging:     make(map[*partitionState]bool),
+		pause:       pauseMin,
+		putTimeout:  putTimeoutMax,
 	}
 }
 
@@ -70,21 +77,22 @@ func (r *sourceReader) run(ctx context.Context) error {
 		case <-more.Done():
 		}
 	}()
+
 	for {
-		drained, readable := more.Err() != nil, r.Source.State().Readable // before reading, so that later records start another round
-		moved, err := r.readNewRecords(ctx)
-		if err == nil && len(r.lagging) > 0 {
-			var caught bool
-			caught, err = r.catchUpLaggingPartitions(ctx)
-			moved = moved || caught
-		}
+		// Both are taken before reading, so that later records start another round.
+		drained := more.Err() != nil
+		readable := r.Source.State().Readable
+
+		moved, err := r.takeTurns(ctx)
 		if err != nil {
 			return err // without note, because the record with the error was read but not passed on
 		}
+
 		r.updateProgress()
 		if err := r.checkPartitionCounts(); err != nil {
 			return err
 		}
+
 		switch {
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
@@ -101,6 +109,17 @@ func (r *sourceReader) run(ctx context.Context) error {
 	}
 }
 
+// takeTurns gives a turn to the first reader, and one to the second if a partition is behind.
+func (r *sourceReader) takeTurns(ctx context.Context) (moved bool, err error) {
+	moved, err = r.readNewRecords(ctx)
+	if err != nil || len(r.lagging) == 0 {
+		return moved, err
+	}
+
+	caught, err := r.catchUpLaggingPartitions(ctx)
+	return moved || caught, err
+}
+
 // waitForWork waits until it is time to retry the partitions that are behind, or for new records.
 func (r *sourceReader) waitForWork(ctx, more context.Context, readable uint64) {
 	if more.Err() == nil {
@@ -109,6 +128,7 @@ func (r *sourceReader) waitForWork(ctx, more context.Context, readable uint64) {
 		r.Source.WaitReadable(bounded, readable+1)
 		return
 	}
+
 	select {
 	case <-time.After(time.Until(r.nextRoundAt)):
 	case <-ctx.Done():
@@ -143,10 +163,13 @@ func (r *sourceReader) readNewRecords(ctx context.Context) (moved bool, err erro
 		if err != nil || !ok {
 			return moved, err
 		}
-		moved, r.next = true, position+1
+		moved = true
+		r.next = position + 1
+
 		if r.topics[record.Topic] == nil && r.skipIfFinished(record, position) {
 			continue
 		}
+
 		t := r.topic(ctx, record.Topic, position)
 		if r.lagging[&t.all] {
 			r.countSkipped(position, 1)
@@ -156,6 +179,7 @@ func (r *sourceReader) readNewRecords(ctx context.Context) (moved bool, err erro
 			r.markLagging(&t.all, position)
 			continue
 		}
+
 		if r.encoder != nil {
 			encoding, err := r.encode(t, record, position)
 			if err != nil {
@@ -164,20 +188,24 @@ func (r *sourceReader) readNewRecords(ctx context.Context) (moved bool, err erro
 			if encoding.Wait {
 				r.markLagging(&t.all, position)
 			}
-			if record = encoding.Record; record == nil {
+			record = encoding.Record
+			if record == nil {
 				continue
 			}
 		}
+
 		number := r.partitionOf(t, record, position)
 		p := r.partition(t, record.Topic, number)
 		if r.lagging[p] {
 			r.countSkipped(position, 1)
 			continue
 		}
+
 		var began time.Time
 		if r.putTimeout < putTimeoutMax { // reading the clock would be a twentieth of a record's cost
 			began = time.Now()
 		}
+
 		taken, err := r.forward(ctx, t, p, number, record, position, r.putTimeout)
 		switch {
 		case err != nil:
@@ -217,13 +245,16 @@ func (r *sourceReader) clearEncodingFailure(t *topicState) {
 // skipIfFinished skips a record that the saved checkpoints show as finished. Such a record must not wait for its topic, which may have
 // been deleted.
 func (r *sourceReader) skipIfFinished(record *journal.Record, position uint64) bool {
-	if _, lost := slices.BinarySearch(r.lost, position); r.saved == nil || lost {
+	_, lost := slices.BinarySearch(r.lost, position)
+	if r.saved == nil || lost {
 		return false
 	}
+
 	state, partition := r.saved.State(record.Topic, record.Partition, record.Key, position)
 	if state != checkpoint.Finished {
 		return false
 	}
+
 	r.completeFinished(record, partition, position)
 	return true
 }
@@ -247,12 +278,9 @@ func (r *sourceReader) catchUpLaggingPartitions(ctx context.Context) (moved bool
 		if time.Now().Before(r.nextRoundAt) {
 			return false, nil
 		}
-		r.catchingUp, r.moved = true, false
-		for p := range r.lagging {
-			p.waits = false
-		}
-		r.seek(0)
+		r.beginCatchUp()
 	}
+
 	for range 4 * recordsPerTurn {
 		record, position, ok, err := r.second.TryNext()
 		if err != nil {
@@ -262,6 +290,7 @@ func (r *sourceReader) catchUpLaggingPartitions(ctx context.Context) (moved bool
 			r.finishCatchUp()
 			return r.moved, nil
 		}
+
 		waits, err := r.forwardSkipped(ctx, record, position)
 		if err != nil {
 			return false, err
@@ -272,6 +301,16 @@ func (r *sourceReader) catchUpLaggingPartitions(ctx context.Context) (moved bool
 		}
 	}
 	return true, nil
+}
+
+// beginCatchUp begins a round of the second reader, in which each partition that is behind is tried again.
+func (r *sourceReader) beginCatchUp() {
+	r.catchingUp = true
+	r.moved = false
+	for p := range r.lagging {
+		p.waits = false
+	}
+	r.seek(0)
 }
 
 // seek moves the second reader to the first record, starting at from, whose partition may accept it. It reports whether
@@ -297,6 +336,7 @@ func (r *sourceReader) finishCatchUp() {
 			p.caughtUp.Store(true)
 		}
 	}
+
 	for t := range r.unencodable {
 		if !r.lagging[&t.all] { // the records that waited were removed from the source
 			r.clearEncodingFailure(t)
@@ -305,7 +345,9 @@ func (r *sourceReader) finishCatchUp() {
 	if len(r.lagging) == 0 {
 		r.skipped = 0 // some of them may have been removed from the source in the meantime
 	}
-	if r.pause = min(2*r.pause, pauseMax); r.moved {
+
+	r.pause = min(2*r.pause, pauseMax)
+	if r.moved {
 		r.pause = pauseMin
 	}
 	r.nextRoundAt = time.Now().Add(r.pause)
@@ -316,6 +358,7 @@ func (r *sourceReader) forwardSkipped(ctx context.Context, record *journal.Recor
 	if r.topics[record.Topic] == nil { // see skipIfFinished
 		return false, nil
 	}
+
 	t := r.topic(ctx, record.Topic, position)
 	ofTopic := r.lagging[&t.all] && position >= t.all.next
 	if ofTopic && t.all.waits { // the topic may have become ready after this round skipped some of its records
@@ -325,6 +368,7 @@ func (r *sourceReader) forwardSkipped(ctx context.Context, record *journal.Recor
 		t.all.waits = ofTopic
 		return ofTopic, nil
 	}
+
 	if r.encoder != nil {
 		encoding, err := r.encode(t, record, position)
 		if err != nil {
@@ -336,7 +380,8 @@ func (r *sourceReader) forwardSkipped(ctx context.Context, record *journal.Recor
 			r.lagging[&t.all] = true
 			return true, nil
 		}
-		if record = encoding.Record; record == nil {
+		record = encoding.Record
+		if record == nil {
 			r.countSkipped(position, -1)
 			r.moved = true
 			return false, nil
@@ -345,18 +390,26 @@ func (r *sourceReader) forwardSkipped(ctx context.Context, record *journal.Recor
 	if ofTopic {
 		t.all.next = position + 1
 	}
+
 	number := r.partitionOf(t, record, position)
 	p := r.partition(t, record.Topic, number)
 	late := r.lagging[p]
-	if late && (p.waits || position < p.next) || !late && !ofTopic {
+	isDue := ofTopic
+	if late {
+		isDue = !p.waits && position >= p.next
+	}
+	if !isDue {
 		return false, nil
 	}
+
 	taken, err := r.forward(ctx, t, p, number, record, position, noWait)
 	if err != nil {
 		return false, err
 	}
 	if !taken {
-		p.next, p.waits, r.lagging[p] = position, true, true
+		p.next = position
+		p.waits = true
+		r.lagging[p] = true
 		return true, nil
 	}
 	r.countSkipped(position, -1)

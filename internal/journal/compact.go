@@ -51,16 +51,24 @@ type segmentCompactionStats struct {
 	nextScanAt time.Time
 }
 
+// postponeScan doubles the pause before the segment is read again.
+func (s *segmentCompactionStats) postponeScan() {
+	s.pause = min(max(2*s.pause, stalledAfter/2), rescanPauseMax)
+	s.nextScanAt = time.Now().Add(s.pause)
+}
+
 // Compact drops records that are in the CompletedSet and that the saved checkpoints count as finished, from segments that other records keep
 // Save from removing. It is called about once a second, and calls parse only if there may be such records. It reports whether it
 // made room.
 func (l *Log) Compact(parse func(checkpoint []byte) (SavedCheckpoint, error)) (freed bool, err error) {
 	l.compactor.running.Lock()
 	defer l.compactor.running.Unlock()
+
 	due, proven := l.compactCandidates()
 	if len(due) == 0 {
 		return false, nil
 	}
+
 	saved, err := parse(l.Checkpoint())
 	if err != nil {
 		return false, err
@@ -68,22 +76,28 @@ func (l *Log) Compact(parse func(checkpoint []byte) (SavedCheckpoint, error)) (f
 	drop := func(position uint64, r *Record) bool {
 		return (position < proven || l.completed.Has(position)) && saved.Finished(position, r)
 	}
+
 	for _, c := range due {
+		s := c.segment
 		var done bool
 		var failure error
-		switch s := c.segment; {
-		case c.completed && !s.compacted && (s.last < s.first || saved.AllFinished(s.first, s.last)):
+		switch {
+		case c.isKnownFinished(saved):
 			done, failure = l.rewriteWithSurvivors(l.Reader(0), survivingRecords{source: s})
 		case c.stalled:
 			done, failure = l.compactSegment(s, c.anyGain, drop)
 		default:
 			continue
 		}
-		if freed, err = freed || done, cmp.Or(err, failure); !done {
-			c.stats.pause = min(max(2*c.stats.pause, stalledAfter/2), rescanPauseMax)
-			c.stats.nextScanAt = time.Now().Add(c.stats.pause)
+
+		err = cmp.Or(err, failure)
+		if done {
+			freed = true
+		} else {
+			s.stats.postponeScan()
 		}
 	}
+
 	if errors.Is(err, ErrClosed) {
 		return freed, nil
 	}
@@ -95,12 +109,15 @@ func (l *Log) Compact(parse func(checkpoint []byte) (SavedCheckpoint, error)) (f
 func (l *Log) Drop(drop func(position uint64, r *Record) bool) error {
 	l.compactor.running.Lock()
 	defer l.compactor.running.Unlock()
+
 	l.mu.Lock()
-	segments, begun := slices.Clone(l.mu.segments), l.mu.hasSegment
+	segments := slices.Clone(l.mu.segments)
+	begun := l.mu.hasSegment
 	l.mu.Unlock()
 	if !begun {
 		return errors.New("journal: cannot create a new segment: free some space on its disk")
 	}
+
 	for _, s := range segments[:len(segments)-1] {
 		if _, err := l.compactSegment(s, true, drop); err != nil {
 			return err
@@ -119,6 +136,15 @@ type compactCandidate struct {
 	anyGain bool
 }
 
+// isKnownFinished reports whether all of the segment's records can be dropped without reading them.
+func (c compactCandidate) isKnownFinished(saved SavedCheckpoint) bool {
+	if !c.completed || c.compacted {
+		return false
+	}
+	isEmpty := c.last < c.first
+	return isEmpty || saved.AllFinished(c.first, c.last)
+}
+
 // stragglerDivisor is the share of a segment's records, as a divisor, below which those without an outcome are taken to wait for long if later
 // records have one.
 const stragglerDivisor = 32
@@ -128,43 +154,59 @@ const stragglerDivisor = 32
 func (l *Log) compactCandidates() (due []compactCandidate, proven uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	now, c, segments := time.Now(), &l.compactor, l.mu.segments
-	if len(segments) == 1 || segments[0].first != c.oldest {
-		c.oldest, c.since = segments[0].first, now
+
+	now := time.Now()
+	segments := l.mu.segments
+	if len(segments) == 1 || segments[0].first != l.compactor.oldest {
+		l.compactor.oldest = segments[0].first
+		l.compactor.since = now
 	}
-	if l.mu.closing || now.Sub(c.since) < compactAfter {
+	if l.mu.closing || now.Sub(l.compactor.since) < compactAfter {
 		return nil, 0
 	}
+
 	overtaken := l.completedCountLocked(segments[len(segments)-1]) > 0
 	if overtaken && (l.mu.full || syserr.IsDiskFull(l.mu.diskErr)) {
 		l.mu.needsRoll = true
 		l.wakeWriter()
 	}
 	l.mu.full = false
+
 	for _, s := range slices.Backward(segments[:len(segments)-1]) {
-		w, settled := &s.stats, l.completedCountLocked(s)
-		if settled != w.completed {
-			w.completed, w.since = settled, now
-		}
-		records := s.count(0)
-		few := settled < records && (records-settled)*stragglerDivisor <= records
-		c := compactCandidate{
-			segment:   s,
-			completed: settled == records,
-			stalled:   overtaken && few && !s.compacted || now.Sub(w.since) >= stalledAfter,
-			anyGain:   l.isNearlyFullLocked(),
+		settled := l.completedCountLocked(s)
+		if settled != s.stats.completed {
+			s.stats.completed = settled
+			s.stats.since = now
 		}
 
-		mayGain := settled > w.finished || c.anyGain && w.finished > 0
-		isWorthReading := mayGain && (c.completed || c.stalled)
-		isEmpty := records == 0 && !s.compacted
-		if (isWorthReading || isEmpty) && !now.Before(w.nextScanAt) {
+		c, isDue := l.assessSegmentLocked(s, settled, overtaken, now)
+		if isDue {
 			due = append(due, c)
 		}
 		overtaken = overtaken || settled > 0
 	}
+
 	slices.Reverse(due)
 	return due, l.mu.proven
+}
+
+// assessSegmentLocked returns a segment as a candidate, and whether it is due. settled is the number of its records that have an
+// outcome, and overtaken is set if a record of a later segment has one.
+func (l *Log) assessSegmentLocked(s *segment, settled uint64, overtaken bool, now time.Time) (c compactCandidate, isDue bool) {
+	records := s.count(0)
+	few := settled < records && (records-settled)*stragglerDivisor <= records
+	hasStragglers := overtaken && few && !s.compacted
+	c = compactCandidate{
+		segment:   s,
+		completed: settled == records,
+		stalled:   hasStragglers || now.Sub(s.stats.since) >= stalledAfter,
+		anyGain:   l.isNearlyFullLocked(),
+	}
+
+	mayGain := settled > s.stats.finished || c.anyGain && s.stats.finished > 0
+	isWorthReading := mayGain && (c.completed || c.stalled)
+	isEmpty := records == 0 && !s.compacted
+	return c, (isWorthReading || isEmpty) && !now.Before(s.stats.nextScanAt)
 }
 
 // completedCountLocked returns the number of a segment's records that have an outcome.
@@ -177,11 +219,17 @@ func (l *Log) completedCountLocked(s *segment) uint64 {
 func (l *Log) compactSegment(s *segment, always bool, drop func(uint64, *Record) bool) (done bool, err error) {
 	r := l.Reader(0)
 	defer r.Seek(0) // releases its block
+
 	rest, dropped, err := r.readSurvivors(s, drop)
 	if err != nil {
 		return false, err
 	}
-	if always && dropped == 0 || !always && len(rest.runs) > 0 && rest.bytes > s.bytes-s.bytes/4 {
+
+	isWorthRewriting := dropped > 0
+	if !always {
+		isWorthRewriting = len(rest.runs) == 0 || rest.bytes <= s.bytes-s.bytes/4
+	}
+	if !isWorthRewriting {
 		s.stats.finished = dropped
 		return false, nil
 	}
@@ -214,9 +262,13 @@ func (r *Reader) readSurvivors(s *segment, drop func(uint64, *Record) bool) (res
 			dropped++
 			return nil
 		}
-		runs := len(rest.runs)
-		rest.runs, encoded = appendSpan(rest.runs, positionRange{position, position}), appendRecord(encoded[:0], record)
-		rest.bytes += int64(len(encoded) + (len(rest.runs)-runs)*frameHeaderBytes)
+
+		runsBefore := len(rest.runs)
+		rest.runs = appendSpan(rest.runs, positionRange{position, position})
+		newFrames := len(rest.runs) - runsBefore
+
+		encoded = appendRecord(encoded[:0], record)
+		rest.bytes += int64(len(encoded) + newFrames*frameHeaderBytes)
 		return nil
 	})
 	if errors.Is(err, errRemoved) {
@@ -233,6 +285,7 @@ func (r *Reader) forEachRecord(runs []positionRange, visit func(uint64, *Record)
 	if len(runs) > 0 {
 		r.Seek(runs[0].first)
 	}
+
 	for _, run := range runs {
 		for want := run.first; want <= run.last; {
 			record, position, ok, err := r.TryNext()
@@ -257,14 +310,25 @@ func (r *Reader) forEachRecord(runs []positionRange, visit func(uint64, *Record)
 func (l *Log) mergeWithPrevious(rest survivingRecords) []survivingRecords {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	parts, bytes, most := []survivingRecords{rest}, rest.bytes, l.options.SegmentBytes
+
+	most := l.options.SegmentBytes
+	small := max(most/64, 2*compactedBytesMin)
+	parts := []survivingRecords{rest}
+	bytes := rest.bytes
 	for i := slices.Index(l.mu.segments, rest.source) - 1; i >= 0; i-- {
 		s := l.mu.segments[i]
-		if small := max(most/64, 2*compactedBytesMin); !s.compacted || s.bytes > small && (s.bytes > 2*bytes || s.bytes+bytes > most) {
+		if !s.compacted {
 			break
 		}
-		parts, bytes = append(parts, survivingRecords{source: s, runs: s.runs}), bytes+s.bytes
+		isTooLarge := s.bytes > small && (s.bytes > 2*bytes || s.bytes+bytes > most)
+		if isTooLarge {
+			break
+		}
+
+		parts = append(parts, survivingRecords{source: s, runs: s.runs})
+		bytes += s.bytes
 	}
+
 	slices.Reverse(parts)
 	return parts
 }
@@ -280,7 +344,8 @@ const compactedBytesMin = segmentHeaderBytes + 2*frameHeaderBytes + 8
 func (l *Log) replaceSegments(r *Reader, parts []survivingRecords) error {
 	s := newSegment(l.folder.dir, parts[0].source.first)
 	l.mu.Lock()
-	s.compacted, s.serial = true, l.mu.serial
+	s.compacted = true
+	s.serial = l.mu.serial
 	counter := l.newCounterLocked(topicCounts{}) // an uncounted segment would count against every topic
 	l.mu.Unlock()
 
@@ -304,12 +369,14 @@ func writeCompacted(f File, s *segment, counter *topicCounter, r *Reader, parts 
 	w := compactedWriter{file: f, segment: s, counter: counter, buffer: segmentHeaderFor(s.first, compactedVersion)}
 	w.beginFrame(compactedFrame, s.first)
 	w.buffer = binary.LittleEndian.AppendUint64(w.buffer, s.serial)
+
 	for _, part := range parts {
 		if err := r.forEachRecord(part.runs, w.add); err != nil {
 			return err
 		}
 	}
 	w.sealFrame()
+
 	w.beginFrame(syncedFrame, parts[len(parts)-1].source.last+1)
 	w.sealFrame()
 	return writeAndSync(f, w.buffer, w.written)
@@ -327,23 +394,39 @@ type compactedWriter struct {
 }
 
 func (w *compactedWriter) add(position uint64, r *Record) error {
-	if w.frame.kind != recordsFrame || position != w.frame.end() || len(w.buffer)-w.start >= indexIntervalBytes {
-		if w.sealFrame(); len(w.buffer) >= readChunkBytes {
-			if _, err := w.file.WriteAt(w.buffer, w.written); err != nil {
-				return err
-			}
-			w.written, w.buffer = w.written+int64(len(w.buffer)), w.buffer[:0]
+	continuesRun := w.frame.kind == recordsFrame && position == w.frame.end()
+	isFrameFull := len(w.buffer)-w.start >= indexIntervalBytes
+	if !continuesRun || isFrameFull {
+		w.sealFrame()
+		if err := w.flushIfFull(); err != nil {
+			return err
 		}
 		w.beginFrame(recordsFrame, position)
 	}
+
 	w.buffer = appendRecord(w.buffer, r)
 	w.frame.count++
 	w.counter.add(position, r)
 	return nil
 }
 
+// flushIfFull writes the buffer once it holds a chunk. No frame may be open.
+func (w *compactedWriter) flushIfFull() error {
+	if len(w.buffer) < readChunkBytes {
+		return nil
+	}
+
+	if _, err := w.file.WriteAt(w.buffer, w.written); err != nil {
+		return err
+	}
+	w.written += int64(len(w.buffer))
+	w.buffer = w.buffer[:0]
+	return nil
+}
+
 func (w *compactedWriter) beginFrame(kind uint8, first uint64) {
-	w.frame, w.start = frameHeader{kind: kind, first: first, synced: first - 1}, len(w.buffer)
+	w.frame = frameHeader{kind: kind, first: first, synced: first - 1}
+	w.start = len(w.buffer)
 	w.buffer = append(w.buffer, make([]byte, frameHeaderBytes)...)
 }
 
@@ -362,11 +445,13 @@ func (l *Log) installSegment(s *segment, parts []survivingRecords) error {
 			return errRemoved
 		}
 	}
+
 	l.files.Lock()
 	defer l.files.Unlock()
 	if err := l.folder.rename(compactedName, s.name()); err != nil {
 		return err
 	}
+
 	l.mu.Lock()
 	i := slices.Index(l.mu.segments, parts[0].source)
 	l.mu.segments = slices.Replace(l.mu.segments, i, i+len(parts), s)
@@ -377,6 +462,7 @@ func (l *Log) installSegment(s *segment, parts []survivingRecords) error {
 	}
 	l.mu.Unlock()
 	l.completed.retainRuns(positionRange{s.first, s.last}, s.runs)
+
 	if err := l.folder.sync(); err != nil {
 		return err
 	}

@@ -50,9 +50,12 @@ func (c *topicCounts) bytesOfOthers(topic string) int64 {
 	return int64(share * float64(c.bytes))
 }
 
+// hasShares reports whether the log has a limit that its topics share.
+func (l *Log) hasShares() bool { return l.options.SharedByTopics && l.options.BytesMax > 0 }
+
 // isCrowdedLocked reports whether the log is so full that some topic might have no room for size bytes.
 func (l *Log) isCrowdedLocked(size int64) bool {
-	return l.options.SharedByTopics && l.options.BytesMax > 0 && !l.allowsLocked(l.mu.bytes, size)
+	return l.hasShares() && !l.allowsLocked(l.mu.bytes, size)
 }
 
 // allowsLocked reports whether a topic that holds some bytes may add size bytes.
@@ -73,7 +76,7 @@ func (l *Log) heldLocked(topic string) int64 {
 
 // isNearlyFullLocked reports whether the log is as full as a stuck topic leaves it.
 func (l *Log) isNearlyFullLocked() bool {
-	return l.options.SharedByTopics && l.options.BytesMax > 0 && l.mu.bytes > l.options.BytesMax/8*7
+	return l.hasShares() && l.mu.bytes > l.options.BytesMax/8*7
 }
 
 // checkSharesLocked returns an error if a topic of the group would hold more than its share.
@@ -96,7 +99,9 @@ func (l *Log) checkSharesLocked(g RecordGroup, size int64) *FullError {
 func (l *Log) FullTopics() (full []*FullError) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !l.isCrowdedLocked(min(l.mu.bytes/growthDivisor, growthBytesMax) + growthBytesMin) {
+
+	growthBound := min(l.mu.bytes/growthDivisor, growthBytesMax) + growthBytesMin
+	if !l.isCrowdedLocked(growthBound) {
 		return nil
 	}
 
@@ -121,7 +126,7 @@ func (l *Log) BytesMax() int64 { return l.options.BytesMax }
 
 // needsCountsLocked reports whether the log is full enough for CountTopics.
 func (l *Log) needsCountsLocked() bool {
-	return l.options.SharedByTopics && l.options.BytesMax > 0 && l.mu.bytes > l.options.BytesMax/2
+	return l.hasShares() && l.mu.bytes > l.options.BytesMax/2
 }
 
 // CountsWanted returns a channel that receives a value when CountTopics may have work.
@@ -158,7 +163,8 @@ func (l *Log) uncountedParts() (parts []uncountedPart) {
 
 	for _, s := range l.mu.segments {
 		from := max(s.first, s.topics.last+1)
-		if from > s.last && s.bytes == s.topics.bytes && len(s.topics.recent) == 0 {
+		isUpToDate := from > s.last && s.bytes == s.topics.bytes && len(s.topics.recent) == 0
+		if isUpToDate {
 			continue
 		}
 

@@ -53,6 +53,7 @@ func Open(dir string, o journal.Options) (Handle, error) {
 	if err != nil {
 		return Handle{}, err
 	}
+
 	s := &Source{log: log, logger: slog.New(slog.DiscardHandler), spillRequested: make(chan struct{}, 1)}
 	s.tags.reader = log.Reader(0)
 	return s.Handle(), nil
@@ -67,20 +68,24 @@ func (s *Source) Prepare(logger *slog.Logger) error {
 		s.log.PreserveShutdownState()
 		return err
 	}
+
 	s.logger = logger
 	s.log.OnDiskError(s.logDiskState)
+
 	saved := s.log.Checkpoint()
 	cp, err := checkpoint.Parse(saved)
 	s.warnOfAlterations(cp.At)
 	if err != nil {
 		return nil // the forwarder reports it
 	}
+
 	if saved == nil {
 		cp = checkpoint.Checkpoint{At: time.Now(), Done: s.State().Oldest}
 	}
 	if cp.GivenTimestamps {
 		s.log.MarkOwnTimestamps()
 	}
+
 	// With a checkpoint before the first record, records without one show that it was deleted, and the end marker follows all records.
 	if text, err := cp.Encode(); err == nil {
 		s.log.Save(text, 0) // if the disk is full, the forwarder saves a checkpoint before it sends
@@ -106,6 +111,7 @@ func (s *Source) warnOfAlterations(savedAt time.Time) {
 		}
 		s.logger.Warn(a.Warning(), args...)
 	}
+
 	if verdict.RefusedErr != nil {
 		s.logger.Warn("cannot read the journal's subfolder refused", "dir", s.log.Dir(), "error", verdict.RefusedErr)
 	}
@@ -122,7 +128,9 @@ func (s *Source) logDiskState(diskErr error) {
 
 // Start begins the work in the background, which ends with the forwarder. timeout is the cause of an Append that has waited for too long.
 func (s *Source) Start(f *forwarder.Forwarder, timeout error) {
-	s.forwarder, s.timeout = f, timeout
+	s.forwarder = f
+	s.timeout = timeout
+
 	if s.Spills() {
 		go s.spillLoop()
 	}
@@ -135,8 +143,11 @@ func (s *Source) Start(f *forwarder.Forwarder, timeout error) {
 // Traits implements forwarder.Source, like the following methods.
 func (s *Source) Traits() forwarder.Traits {
 	return forwarder.Traits{
-		Resend: s.log.ResendsInDoubt(), ResendOption: glossary.JournalAgain,
-		Volatile: s.Spills(), Crashed: s.log.Verdict().Crashed, KeepsFinished: true,
+		Resend:        s.log.ResendsInDoubt(),
+		ResendOption:  glossary.JournalAgain,
+		Volatile:      s.Spills(),
+		Crashed:       s.log.Verdict().Crashed,
+		KeepsFinished: true,
 	}
 }
 
@@ -181,9 +192,11 @@ func (s *Source) MissingPositions() []uint64 { return s.log.MissingPositions() }
 func (s *Source) readTag(position uint64) uint64 {
 	s.tags.Lock()
 	defer s.tags.Unlock()
+
 	s.tags.reader.Seek(position)
 	defer s.tags.reader.Seek(0) // releases its block
-	if r, at, ok, _ := s.tags.reader.TryNext(); ok && at == position {
+	r, at, ok, _ := s.tags.reader.TryNext()
+	if ok && at == position {
 		return r.Tag
 	}
 	return 0
@@ -202,11 +215,13 @@ func (s *Source) Admit(position uint64, _ *journal.Record, inherited bool) (forw
 
 // Save implements forwarder.Source.
 func (s *Source) Save(cp checkpoint.Checkpoint) error {
-	cp.Done, cp.GivenTimestamps = s.release(cp.Done, cp.At), s.log.HasOwnTimestamps()
+	cp.Done = s.release(cp.Done, cp.At)
+	cp.GivenTimestamps = s.log.HasOwnTimestamps()
 	text, err := cp.Encode()
 	if err != nil {
 		return err
 	}
+
 	if err := s.log.Save(text, cp.Done); err != nil {
 		return err
 	}
@@ -220,6 +235,7 @@ func (s *Source) Reject(ctx context.Context, position uint64, r journal.Record, 
 	if err := saveRejection(); err != nil {
 		return tag, err
 	}
+
 	refused, err := s.openDeadLetters()
 	if err == nil {
 		err = refused.Store(ctx, position, r, reason)
@@ -235,6 +251,7 @@ func (s *Source) Reject(ctx context.Context, position uint64, r journal.Record, 
 func (s *Source) openDeadLetters() (log *journal.RefusedLog, err error) {
 	s.deadLetters.Lock()
 	defer s.deadLetters.Unlock()
+
 	if s.deadLetters.closed { // a late callback; the next start stores the record
 		return nil, journal.ErrClosed
 	}
@@ -253,9 +270,11 @@ func (s *Source) OverflowError() error {
 // Close closes the dead letters and then the journal, whose lock covers both.
 func (s *Source) Close() (err error) {
 	s.deadLetters.Lock()
-	if s.deadLetters.closed = true; s.deadLetters.log != nil {
+	s.deadLetters.closed = true
+	if s.deadLetters.log != nil {
 		err = s.deadLetters.log.Close()
 	}
 	s.deadLetters.Unlock()
+
 	return errors.Join(err, s.log.Close())
 }
