@@ -35,6 +35,9 @@ func TestPublicAPI(t *testing.T) {
 
 // A program cannot name such a type, and no record would show when it changes.
 func TestNoExportedSignatureHasAnInternalType(t *testing.T) {
+	// With these two, that is the purpose: only this module may set Config.Internal, or implement Journal.
+	sealing := strings.NewReplacer("inhouse.Options", "", "journalsource.Handle", "")
+
 	for _, s := range sources(t) {
 		if !public(s.dir()) {
 			continue
@@ -46,7 +49,7 @@ func TestNoExportedSignatureHasAnInternalType(t *testing.T) {
 
 			typeOfPackage := regexp.MustCompile(`\b` + name + `\.[A-Z]`)
 			for _, line := range surface([]*source{s}) {
-				if typeOfPackage.MatchString(line) {
+				if typeOfPackage.MatchString(sealing.Replace(line)) {
 					t.Errorf("%s: %s has a type of %s", s.path, line, imported)
 				}
 			}

@@ -102,7 +102,7 @@ func fieldDocs(s *source, docs map[string]string) {
 		for _, field := range spec.Type.(*ast.StructType).Fields.List {
 			name := field.Names[0].Name
 			doc, _, _ := strings.Cut(strings.Join(strings.Fields(field.Doc.Text()), " "), " Java: ")
-			if ast.IsExported(name) {
+			if ast.IsExported(name) && name != "Internal" {
 				docs[name] = strings.Replace(doc, name, "`"+name+"`", 1)
 			}
 		}
