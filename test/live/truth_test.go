@@ -112,9 +112,10 @@ func TestThePageTellsTheTruthAboutAJournal(t *testing.T) {
 	tab.says(".way .journal", `\b37 records`)
 	tab.says("h1", `37 records wait`)
 	text := tab.says("#findings", `(?s)safe in the journal.*connection refused`)
-	if strings.Contains(text, "in memory") || strings.Contains(text, "delivery.timeout.ms") || strings.Count(text, "connection refused") > 1 {
+	if strings.Contains(text, "in memory") || strings.Contains(text, "delivery.timeout.ms") {
 		t.Errorf("the findings are\n%s", text)
 	}
+	tab.holds(`document.querySelectorAll('#findings li').length === 1`)
 	tab.picture("journal")
 
 	tab.holds(`[...document.querySelectorAll('.brokers .scrolls')].every(e => e.scrollWidth <= e.clientWidth)`)
