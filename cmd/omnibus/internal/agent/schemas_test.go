@@ -232,6 +232,16 @@ func TestTheStoredSchemasOfFormat1AreUsedOnlyWithTheirRegistry(t *testing.T) {
 	g.wantDecoded("orders", `{"id":1,"note":"a"}`, `{"id":2,"state":"new"}`)
 }
 
+func TestASchemaWithRulesEncodesNothingEvenAfterARestartDuringAnOutage(t *testing.T) {
+	g := newGoverned(t, "--value-schema", "latest", "-X", "json.fail.invalid.schema=false")
+	g.register("orders-value", registry.TypeJSONSchema, `{"properties":{"card":{"type":"string","confluent:tags":["io.confluent.field.encrypt"]}}}`)
+	g.wantResponse(503, "data contract", "orders", `{"card":"4711"}`, asJSON)
+
+	g.restartWithoutRegistry()
+	g.wantResponse(503, "the registry is unavailable", "orders", `{"card":"4711"}`, asJSON)
+	g.wantNothingStored()
+}
+
 func TestBytesMustCarryAnIDOfTheSubject(t *testing.T) {
 	g := newGoverned(t, "--value-schema", "orders=latest")
 	frame := func(id int) []byte { return []byte{0, 0, 0, 0, byte(id), 2, 0} }

@@ -25,7 +25,7 @@ type encoderResult struct {
 // encoderFor returns the encoder for the schema that the request names, or else for that of the flags.
 func (e *Encoding) encoderFor(p *Part, state *subjectState) (*schema.Encoder, error) {
 	versions := e.versionsFor(p, state)
-	if len(versions) == 0 {
+	if len(versions) == 0 || versions[0].Text == "" { // see storedSchema
 		return nil, p.missingSchemaError()
 	}
 	first := versions[0]

@@ -41,7 +41,7 @@ type storedSchema struct {
 	ID      int           `json:"id"`
 	GUID    string        `json:"guid,omitempty"`
 	Type    registry.Type `json:"type"`
-	// Text is empty if the schema has rules. These are not stored, and nothing may be encoded without them.
+	// Text is empty if a version has rules. These are not stored, and nothing may be encoded without them.
 	Text       string            `json:"text"`
 	References []storedReference `json:"references,omitempty"`
 }
@@ -55,19 +55,18 @@ func newStoredSubject(state *subjectState) storedSubject {
 	stored := storedSubject{Since: state.since, Texts: state.texts}
 	indexes := make(map[*registry.Schema]int)
 	for _, version := range state.versions {
-		stored.Versions = append(stored.Versions, stored.convert(version, indexes))
+		converted := stored.convert(version, indexes)
+		if version.HasRules() {
+			converted.Text = ""
+		}
+		stored.Versions = append(stored.Versions, converted)
 	}
 	return stored
 }
 
 // convert returns the stored form of a schema, and adds its references to Referenced. indexes has those that are there.
 func (sub *storedSubject) convert(s *registry.Schema, indexes map[*registry.Schema]int) storedSchema {
-	stored := storedSchema{Subject: s.Subject, Version: s.Version, ID: s.ID, GUID: s.GUID, Type: s.Type}
-	if s.HasRules() {
-		return stored
-	}
-
-	stored.Text = s.Text
+	stored := storedSchema{Subject: s.Subject, Version: s.Version, ID: s.ID, GUID: s.GUID, Type: s.Type, Text: s.Text}
 	for _, reference := range s.References {
 		if _, added := indexes[reference.Schema]; !added {
 			to := sub.convert(reference.Schema, indexes)
