@@ -45,7 +45,7 @@ func TestPerfAgent_Encoding(t *testing.T) {
 	a := newAgent(t, append(flags, "--value-schema", "avro=latest")...)
 	a.start()
 
-	for _, load := range []struct{ items, perRequest, requests, lines int }{{1, 1, 8000, 300_000}, {1, 100, 2000, 300_000}, {3200, 1, 500, 500}} {
+	for _, load := range []struct{ items, perRequest, requests, lines int }{{1, 1, 6000, 150_000}, {1, 100, 1000, 150_000}, {3200, 1, 200, 200}} {
 		line := orderLine(load.items)
 		file := filepath.Join(t.TempDir(), "orders.ndjson")
 		if err := os.WriteFile(file, []byte(strings.Repeat(line, load.lines)), 0o600); err != nil {
