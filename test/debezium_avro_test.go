@@ -4,6 +4,7 @@ package test
 
 import (
 	"fmt"
+	"net/http"
 	"os"
 	"os/exec"
 	"testing"
@@ -36,6 +37,7 @@ func TestPerfAvroRelayBesideAConverter(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	defer http.DefaultClient.CloseIdleConnections() // the registry outlives the test
 
 	program, c := buildCommand(t), onPostgres(t)
 	c.events, c.timedEvent = orderEvents, ""
