@@ -85,18 +85,7 @@ func (s *Schema) jsonEncoder(o *options) (encoder[[]byte], error) {
 		return nil, err
 	}
 	return func(dst, text []byte) ([]byte, error) {
-		var err error
-		switch {
-		case jsontext.Value(text).IsValid():
-			err = v.check(text)
-		case json.Valid(text): // it has a key twice, or half a surrogate pair
-			err = cmp.Or(v.check(text), checkDuplicateKeys(text))
-		case v == nil:
-			err = &mismatchError{text: "invalid JSON"}
-		default:
-			err = v.checkWithLibrary(text)
-		}
-		if err != nil {
+		if err := v.checkAnyText(text); err != nil {
 			return nil, withPackagePrefix(err)
 		}
 		return append(dst, text...), nil
@@ -125,6 +114,21 @@ func (s *Schema) jsonValidator(o *options) (*jsonValidator, error) {
 func (v *jsonValidator) check(text []byte) error {
 	if v == nil || v.fast.validate(text) == verdictValid {
 		return nil
+	}
+	return v.checkWithLibrary(text)
+}
+
+// checkAnyText is check for a text that may not be JSON. Most texts are read only once.
+func (v *jsonValidator) checkAnyText(text []byte) error {
+	switch {
+	case v != nil && v.fast.validate(text) == verdictValid:
+		return nil
+	case jsontext.Value(text).IsValid():
+		return v.check(text)
+	case json.Valid(text): // it has a key twice, or half a surrogate pair
+		return cmp.Or(v.check(text), checkDuplicateKeys(text))
+	case v == nil:
+		return &mismatchError{text: "invalid JSON"}
 	}
 	return v.checkWithLibrary(text)
 }
