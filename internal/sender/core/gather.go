@@ -11,8 +11,8 @@ const (
 	gatherTurnMin = 2 * time.Millisecond
 	// The wait is a sixteenth of a turn, and at most gatherMax.
 	gatherMax = time.Millisecond
-	// gatherPause is the number of responses without a wait, after callers have not come back.
-	gatherPause = 100
+	// Each time in a row that callers do not come back, twice as many responses go without a wait, up to gatherPauseMax.
+	gatherPauseMax = 128
 )
 
 // gathering is the wait for the callers of a connection's last response.
@@ -20,7 +20,9 @@ type gathering struct {
 	until  time.Duration
 	woken  int // records of that response; 0 without a wait
 	queued int // records that were ready then
-	pause  int // responses that are left of gatherPause
+
+	pause     int // responses that go without a wait
+	nextPause int
 }
 
 // gatherCallers begins the wait after the response to a request.
@@ -65,8 +67,11 @@ func (g *gathering) end(r *Request) {
 	}
 
 	joined := r.Records() - g.queued
-	if 2*joined <= g.woken {
-		g.pause = gatherPause
+	if 2*joined > g.woken {
+		g.nextPause = 0
+	} else {
+		g.pause = g.nextPause
+		g.nextPause = min(max(2*g.nextPause, 1), gatherPauseMax)
 	}
 	g.woken = 0
 }
