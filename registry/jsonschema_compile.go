@@ -3,6 +3,7 @@ package registry
 import (
 	"math"
 	"math/big"
+	"regexp"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
 )
@@ -99,9 +100,9 @@ func (q *fastValidator) compileLimits(s *jsonschema.Schema) {
 		q.incomplete = q.incomplete || s.Format.Name == "regex"
 	}
 	if s.Pattern != nil {
-		var ok bool
-		q.pattern, ok = s.Pattern.(interface{ Match(b []byte) bool })
-		q.incomplete = q.incomplete || !ok
+		var isLinear bool // one that backtracks may be slow, and must not run twice
+		q.pattern, isLinear = s.Pattern.(*regexp.Regexp)
+		q.incomplete = q.incomplete || !isLinear
 	}
 	set := func(to *int, from *int) {
 		if from != nil {

@@ -133,7 +133,7 @@ func (p *typeProof) fitsKind(q *fastValidator, t reflect.Type, kind, steps int) 
 	if kind == isInteger {
 		accepted |= isNumber
 	}
-	if steps == 0 || q.incomplete || q.never || q.not != nil || q.checkType(accepted) != verdictValid {
+	if steps == 0 || q.incomplete || q.never || q.not != nil || !q.allowsType(accepted) {
 		return false
 	}
 	parts := slices.Clone(q.allOf)
@@ -157,7 +157,7 @@ func (q *fastValidator) rejects(kind int) bool {
 	if kind&(isNumber|isInteger) != 0 {
 		kind = isNumber | isInteger // a float may be whole
 	}
-	return q.checkType(kind) == verdictInvalid
+	return !q.allowsType(kind)
 }
 
 // fitsContent is fitsKind for the keywords that concern only one kind.
