@@ -53,7 +53,7 @@ func TestHoles_KeepEveryUnseenIDAndStayFew(t *testing.T) {
 func newMySQLAssigner(t *testing.T, product mysqltest.Installation, log io.Writer) (*positionAssigner, *sql.DB) {
 	t.Helper()
 	_, db := product.Start(t).NewDatabase(t)
-	if err := DefaultTable.Create(t.Context(), db, LayoutRecord); err != nil {
+	if err := DefaultTable.CreateWith(t.Context(), db, CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	l, err := DefaultTable.acquire(t.Context(), t.Context(), db, false, func(_, _ string) {})

@@ -39,7 +39,7 @@ func TestATransactionThatInsertsIntoAPartitionIsNotPassedOver(t *testing.T) {
 	exec(db, `create table outbox (id uuid default gen_random_uuid(), made timestamptz default now(), aggregatetype text, aggregateid text,
 		type text, payload text) partition by range (made); create table outbox_first partition of outbox default`)
 	const table Table = "outbox"
-	if err := table.Create(t.Context(), db, LayoutDebezium); err != nil {
+	if err := table.CreateWith(t.Context(), db, CreateOptions{Layout: LayoutDebezium}); err != nil {
 		t.Fatal(err)
 	}
 	l, err := table.acquire(t.Context(), t.Context(), db, false, func(_, _ string) {})
@@ -122,9 +122,9 @@ func TestIsUnchanged_NoticesNewRowsAndAnotherTable(t *testing.T) {
 		defer db.Close()
 		for _, change := range []string{
 			`insert into omnibus_outbox (topic) values ('a')`, `truncate omnibus_outbox restart identity`,
-			`drop table omnibus_outbox; ` + DefaultTable.Schema(LayoutRecord),
+			`drop table omnibus_outbox; ` + SchemaOf(DefaultTable, LayoutRecord),
 		} {
-			if _, err := db.Exec(`drop table if exists omnibus_outbox, omnibus_outbox_relay; ` + DefaultTable.Schema(LayoutRecord)); err != nil {
+			if _, err := db.Exec(`drop table if exists omnibus_outbox, omnibus_outbox_relay; ` + SchemaOf(DefaultTable, LayoutRecord)); err != nil {
 				t.Fatal(err)
 			}
 			l := work(t, db).lease
@@ -146,7 +146,7 @@ func TestReadRows_VisitsNoDeadRowsOfATableThatSeemsEmpty(t *testing.T) {
 	t.Parallel()
 	db := pgtest.Start(t, "autovacuum=off").Open()
 	defer db.Close()
-	if err := DefaultTable.Create(t.Context(), db, LayoutRecord); err != nil {
+	if err := DefaultTable.CreateWith(t.Context(), db, CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	const insert = `insert into omnibus_outbox (topic) select 'a' from generate_series(1, 20000); delete from omnibus_outbox`

@@ -3,7 +3,6 @@ package sqloutbox
 import (
 	"cmp"
 	"context"
-	"database/sql"
 	"fmt"
 	"slices"
 	"strconv"
@@ -76,22 +75,6 @@ func (d Debezium) Validate() error {
 	return nil
 }
 
-// DebeziumSchema is like [Table.Schema] with [LayoutDebezium], for a router with other settings. It fails if they are not valid.
-func (t Table) DebeziumSchema(d Debezium) (string, error) {
-	return t.SchemaWith(CreateOptions{Layout: LayoutDebezium, Debezium: d})
-}
-
-// DebeziumSchema is like [MySQLTable.Schema] with [LayoutDebezium], for a router with other settings. It fails if they are not valid.
-func (t MySQLTable) DebeziumSchema(d Debezium) (string, error) {
-	return t.SchemaWith(CreateOptions{Layout: LayoutDebezium, Debezium: d})
-}
-
-// CreateDebezium is like [Table.Create] with [LayoutDebezium], for a router with other settings. They are saved for the relay, and
-// the zero value stands for the saved ones. A view that exists is kept, so other settings than the saved ones are then an error.
-func (t Table) CreateDebezium(ctx context.Context, db *sql.DB, d Debezium) error {
-	return t.CreateWith(ctx, db, CreateOptions{Layout: LayoutDebezium, Debezium: d})
-}
-
 // createDebezium creates what is missing of LayoutDebezium, unless existing tables do not fit the settings.
 func (l *lease) createDebezium(ctx context.Context, d Debezium, order Order) (err error) {
 	saved := Debezium{}.withDefaults()
@@ -141,7 +124,7 @@ func checkDebeziumColumns(ctx context.Context, l *lease, wanted ...string) error
 	columns := existingColumns(ctx, l, "{table}")
 	if name := missingColumn(columns, wanted...); name != "" {
 		return fmt.Errorf("it has no column %s: choose among its columns (%s) with --route-column, --key-column, --payload-column, "+
-			"--id-column and --tracing-column of omnibus relay init (Table.CreateDebezium)", name, strings.Join(columns, ", "))
+			"--id-column and --tracing-column of omnibus relay init (CreateOptions.Debezium)", name, strings.Join(columns, ", "))
 	}
 	return nil
 }

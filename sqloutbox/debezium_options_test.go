@@ -67,7 +67,7 @@ func TestDebezium_WithTombstonesKeepsOtherPayloads(t *testing.T) {
 		for i, c := range []struct{ column, payload string }{{"binary(2)", "  "}, {"json", `{"a": "é"}`}} {
 			table := sqloutbox.Table(fmt.Sprint("outbox", i))
 			o.exec(translate(fmt.Sprintf(`create table %s (id text, aggregatetype text, aggregateid text, payload %s)`, table, c.column)))
-			if err := table.CreateDebezium(o.Context(), o.db, sqloutbox.Debezium{TopicPattern: string(table), TombstoneOnEmptyPayload: true}); err != nil {
+			if err := table.CreateWith(o.Context(), o.db, sqloutbox.CreateOptions{Layout: sqloutbox.LayoutDebezium, Debezium: sqloutbox.Debezium{TopicPattern: string(table), TombstoneOnEmptyPayload: true}}); err != nil {
 				o.Fatal(err)
 			}
 			o.exec(fmt.Sprintf(`insert into %s (payload) values ('%s')`, table, c.payload))

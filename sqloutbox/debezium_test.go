@@ -45,7 +45,7 @@ func TestATableOfDebeziumIsRelayedAsItsRouterDid(t *testing.T) {
 					values ('00000000-0000-0000-0000-000000000002', 'order', '`+c.key+`', 'Placed', '{"n": 1}')`)
 			const table sqloutbox.Table = "shop.outbox"
 			for range 2 { // the second changes nothing
-				if err := table.Create(t.Context(), o.db, sqloutbox.LayoutDebezium); err != nil {
+				if err := table.CreateWith(t.Context(), o.db, sqloutbox.CreateOptions{Layout: sqloutbox.LayoutDebezium}); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -90,7 +90,7 @@ func TestRelay_RecognizesBinaryColumnsOfAnyType(t *testing.T) {
 	t.Parallel()
 	o := newOutbox(t)
 	o.exec(`create domain blob as bytea; create table omnibus_outbox (id blob, aggregatetype text, aggregateid blob, type text, payload blob)`,
-		sqloutbox.DefaultTable.Schema(sqloutbox.LayoutDebezium), `insert into omnibus_outbox values ('ABC', 'order', '17', 'Paid', 'paid')`)
+		sqloutbox.SchemaOf(sqloutbox.DefaultTable, sqloutbox.LayoutDebezium), `insert into omnibus_outbox values ('ABC', 'order', '17', 'Paid', 'paid')`)
 	defer o.relay()()
 	if r := o.read("outbox.event.order", 1)[0]; string(r.Key) != "17" || string(r.Value) != "paid" || string(r.Headers[0].Value) != "QUJD" {
 		t.Errorf("got key %q, value %q and headers %q", r.Key, r.Value, r.Headers)
@@ -100,7 +100,7 @@ func TestRelay_RecognizesBinaryColumnsOfAnyType(t *testing.T) {
 func TestAViewMayReturnOtherTypes(t *testing.T) {
 	t.Parallel()
 	o := newOutbox(t)
-	o.exec(sqloutbox.DefaultTable.Schema(sqloutbox.LayoutDebezium), `drop view omnibus_outbox_rows;
+	o.exec(sqloutbox.SchemaOf(sqloutbox.DefaultTable, sqloutbox.LayoutDebezium), `drop view omnibus_outbox_rows;
 		create view omnibus_outbox_rows as select omnibus_id as id, aggregatetype as topic, to_json(aggregateid) as key, type as value,
 			null::jsonb as headers, 0::numeric as partition, null::timestamp as created_at from omnibus_outbox;
 		insert into omnibus_outbox (aggregatetype, aggregateid, type) values ('orders', '17', 'Paid')`)
@@ -115,7 +115,7 @@ func TestAViewMayReturnOtherTypes(t *testing.T) {
 func TestRelay_SendsAnEventWithThePositionAndKeyOfASentOne(t *testing.T) {
 	t.Parallel()
 	o := newOutbox(t)
-	o.exec(sqloutbox.DefaultTable.Schema(sqloutbox.LayoutDebezium), replaceView(`aggregatetype::text`, `aggregateid`, `null::json`),
+	o.exec(sqloutbox.SchemaOf(sqloutbox.DefaultTable, sqloutbox.LayoutDebezium), replaceView(`aggregatetype::text`, `aggregateid`, `null::json`),
 		`insert into omnibus_outbox (aggregatetype, aggregateid, type, payload) values ('orders', 'k', '', '1')`,
 		`create table pause as select 1`,
 		`create function keep() returns trigger language plpgsql as $$ begin
@@ -132,7 +132,7 @@ func TestRelay_SendsAnEventWithThePositionAndKeyOfASentOne(t *testing.T) {
 func TestView_OfAReplacedColumnStopsTheRelay(t *testing.T) {
 	t.Parallel()
 	o := newOutbox(t)
-	create := sqloutbox.DefaultTable.Schema(sqloutbox.LayoutDebezium)
+	create := sqloutbox.SchemaOf(sqloutbox.DefaultTable, sqloutbox.LayoutDebezium)
 	const insert = `insert into omnibus_outbox (aggregatetype, aggregateid, type, payload_old) values ('order', 'k', '', '1')`
 	o.exec(create, `alter table omnibus_outbox rename payload to payload_old`, insert)
 	end := o.relay()

@@ -86,7 +86,7 @@ func TestGuard_Postgres(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			o := newOutbox(t)
-			o.exec(table, sqloutbox.DefaultTable.Schema(sqloutbox.LayoutDebezium),
+			o.exec(table, sqloutbox.SchemaOf(sqloutbox.DefaultTable, sqloutbox.LayoutDebezium),
 				`create role program; grant select, insert, update, delete on omnibus_outbox to program`)
 			program := o.session(o.db)
 			o.wantAllowed(program, `set role program`)
@@ -107,7 +107,7 @@ func TestGuard_Postgres(t *testing.T) {
 func TestGuard_IsAddedToAnOlderTableOfPostgres(t *testing.T) {
 	t.Parallel()
 	o := newOutbox(t)
-	o.exec(sqloutbox.DefaultTable.Schema(sqloutbox.LayoutDebezium), `drop function omnibus_outbox_guard cascade`, insertEvent("a"),
+	o.exec(sqloutbox.SchemaOf(sqloutbox.DefaultTable, sqloutbox.LayoutDebezium), `drop function omnibus_outbox_guard cascade`, insertEvent("a"),
 		`create role relay login; grant select, insert, update, delete on all tables in schema public to relay`)
 	owner, log := o.db, new(logged)
 	db := pgtest.Open(t, strings.Replace(o.server.URL(), "test@", "relay@", 1))
@@ -135,7 +135,7 @@ func TestGuard_MySQL(t *testing.T) {
 		t.Run("printed, dumped and loaded", func(t *testing.T) {
 			o := newMyOutbox(t, server)
 			client := server.ClientCommand("mysql", o.name)
-			client.Stdin = strings.NewReader(sqloutbox.DefaultTable.MySQL().Schema(sqloutbox.LayoutDebezium))
+			client.Stdin = strings.NewReader(sqloutbox.SchemaOf(sqloutbox.DefaultTable.MySQL(), sqloutbox.LayoutDebezium))
 			if out, err := client.CombinedOutput(); err != nil {
 				t.Fatalf("%v\n%s", err, out)
 			}
@@ -158,7 +158,7 @@ func TestGuard_MySQL(t *testing.T) {
 					c.Params = map[string]string{"sql_mode": "ORACLE"}
 				}
 			})
-			o.must(sqloutbox.DefaultTable.Create(o.Context(), owner, sqloutbox.LayoutDebezium))
+			o.must(sqloutbox.DefaultTable.CreateWith(o.Context(), owner, sqloutbox.CreateOptions{Layout: sqloutbox.LayoutDebezium}))
 			o.exec(`create table orders (id integer)`,
 				`create trigger placed after insert on orders for each row begin `+insertEvent("a")+`; `+deleteEvent("a")+`; end`)
 			o.wantRejected(o.session(o.db), `insert into orders values (1)`)
@@ -168,7 +168,7 @@ func TestGuard_MySQL(t *testing.T) {
 		if !product.IsMariaDB() {
 			t.Run("no performance_schema", func(t *testing.T) {
 				o := newMyOutbox(t, product.Start(t, "--performance-schema=off"))
-				o.must(sqloutbox.DefaultTable.Create(o.Context(), o.db, sqloutbox.LayoutDebezium))
+				o.must(sqloutbox.DefaultTable.CreateWith(o.Context(), o.db, sqloutbox.CreateOptions{Layout: sqloutbox.LayoutDebezium}))
 				o.checkGuard(o.session(o.account()), o.session(o.db))
 			})
 		}
@@ -177,7 +177,7 @@ func TestGuard_MySQL(t *testing.T) {
 
 // The triggers stay with a renamed table, so its copy is like a table of an earlier release.
 func (o *myOutbox) testAddedGuard() {
-	o.must(sqloutbox.DefaultTable.Create(o.Context(), o.db, sqloutbox.LayoutDebezium))
+	o.must(sqloutbox.DefaultTable.CreateWith(o.Context(), o.db, sqloutbox.CreateOptions{Layout: sqloutbox.LayoutDebezium}))
 	o.exec(`rename table omnibus_outbox to old`, `create table omnibus_outbox like old`, insertEvent("a"))
 	_, end := o.start(&sqloutbox.Relay{})
 	o.awaitRows(0)
@@ -196,7 +196,7 @@ func (o *myOutbox) testAddedGuard() {
 func (o *myOutbox) testGuardOfSessions() {
 	o.exec(`set global log_bin_trust_function_creators = 1`, fmt.Sprintf(`grant all on %s.* to %[1]s@localhost`, o.name))
 	db := o.account()
-	o.must(sqloutbox.DefaultTable.Create(o.Context(), db, sqloutbox.LayoutDebezium))
+	o.must(sqloutbox.DefaultTable.CreateWith(o.Context(), db, sqloutbox.CreateOptions{Layout: sqloutbox.LayoutDebezium}))
 	o.checkGuard(o.session(db), o.session(db))
 	db.SetMaxIdleConns(8)
 	var sessions []*sql.Conn

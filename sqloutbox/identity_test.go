@@ -26,7 +26,7 @@ func TestRowsWithTheIDsOfEarlierOnesAreSent(t *testing.T) {
 // reuseIDs sets the ids back in several ways. It calls last with the time that rows take once the relay has noticed.
 func reuseIDs(t *testing.T, last func(*testing.T, time.Duration)) {
 	server := pgtest.Start(t)
-	create := sqloutbox.DefaultTable.Schema(sqloutbox.LayoutRecord)
+	create := sqloutbox.SchemaOf(sqloutbox.DefaultTable, sqloutbox.LayoutRecord)
 	for name, again := range map[string]string{
 		"made anew": `drop table omnibus_outbox;` + create,
 		"made anew with partitions": `drop table omnibus_outbox;
@@ -171,7 +171,7 @@ func TestRelay_WarnsIfARowWithoutATimeMayOvertakeARefusedOne(t *testing.T) {
 	t.Parallel()
 	o, log := newOutbox(t), new(logged)
 	const insert = `insert into omnibus_outbox (aggregatetype, aggregateid, type, payload) values ('order', '17', 'Paid', to_jsonb(repeat('x', %d)))`
-	o.exec(sqloutbox.DefaultTable.Schema(sqloutbox.LayoutDebezium), `select setval('omnibus_outbox_omnibus_id_seq', 10)`, fmt.Sprintf(insert, 2<<20))
+	o.exec(sqloutbox.SchemaOf(sqloutbox.DefaultTable, sqloutbox.LayoutDebezium), `select setval('omnibus_outbox_omnibus_id_seq', 10)`, fmt.Sprintf(insert, 2<<20))
 	defer o.run(&sqloutbox.Relay{HoldKeys: true, Config: omnibus.Config{Logger: log.logger()}})()
 	o.awaitEmpty()
 	o.exec(`select setval('omnibus_outbox_omnibus_id_seq', 1)`, fmt.Sprintf(insert, 1))
@@ -186,7 +186,7 @@ func TestAViewOfARenamedTableStopsTheRelay(t *testing.T) {
 	t.Parallel()
 	o := newOutbox(t)
 	const table sqloutbox.Table = "outbox"
-	create := table.Schema(sqloutbox.LayoutDebezium)
+	create := sqloutbox.SchemaOf(table, sqloutbox.LayoutDebezium)
 	o.exec(create)
 	ended := make(chan error, 1)
 	r := &sqloutbox.Relay{DB: o.db, Table: table, Config: omnibus.Config{Brokers: []string{o.broker.Addr()}}}

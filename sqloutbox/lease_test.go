@@ -27,7 +27,7 @@ func TestAKilledRelayIsReplacedAtOnce(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			defer c.db.Close()
 			table := Table("outbox_" + name[:3])
-			if err := table.Create(t.Context(), c.db, LayoutRecord); err != nil {
+			if err := table.CreateWith(t.Context(), c.db, CreateOptions{}); err != nil {
 				t.Fatal(err)
 			}
 			ctx, cancel := context.WithTimeout(t.Context(), testutil.Timeout)

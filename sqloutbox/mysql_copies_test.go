@@ -68,7 +68,7 @@ func (o *myOutbox) testCopiedTable() {
 	const insert = "insert into omnibus_outbox values (uuid(), 'order', 'k', '', '%d')"
 	o.exec(`create table omnibus_outbox (id char(36) primary key, aggregatetype varchar(99) not null, aggregateid varchar(99) not null,
 		type varchar(99) not null, payload json)`)
-	o.must(sqloutbox.DefaultTable.Create(o.Context(), o.db, sqloutbox.LayoutDebezium))
+	o.must(sqloutbox.DefaultTable.CreateWith(o.Context(), o.db, sqloutbox.CreateOptions{Layout: sqloutbox.LayoutDebezium}))
 	topics := kafkatest.Start(o, kafkatest.Topic("outbox.event.order", 1))
 	o.exec(fmt.Sprintf(insert, 1))
 	o.drain(omnibus.Config{Brokers: topics.Brokers()})
@@ -140,13 +140,13 @@ func (o *myOutbox) testReplica() {
 
 func (o *myOutbox) testViewOfAnotherTable() {
 	for i, table := range []sqloutbox.Table{sqloutbox.DefaultTable, "original"} {
-		o.must(table.Create(o.Context(), o.db, sqloutbox.LayoutDebezium))
+		o.must(table.CreateWith(o.Context(), o.db, sqloutbox.CreateOptions{Layout: sqloutbox.LayoutDebezium}))
 		o.exec(fmt.Sprintf("insert into %s values (uuid(), 'order', 'k', '', '%d')", table, i))
 	}
 	o.exec(`create or replace view omnibus_outbox_rows as select * from original_rows`)
 	o.rejects(&sqloutbox.Relay{}, "its row 1 is from another table")
 	o.exec(`drop view omnibus_outbox_rows`)
-	o.must(sqloutbox.DefaultTable.Create(o.Context(), o.db, sqloutbox.LayoutDebezium))
+	o.must(sqloutbox.DefaultTable.CreateWith(o.Context(), o.db, sqloutbox.CreateOptions{Layout: sqloutbox.LayoutDebezium}))
 	o.drain(omnibus.Config{})
 	if value := o.read("outbox.event.order", 1)[0].Value; string(value) != "0" {
 		o.Errorf("the first value is %q, want 0", value)

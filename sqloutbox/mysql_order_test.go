@@ -179,7 +179,7 @@ func (o *myOutbox) testInitWithoutPrivilege() {
 
 			if missing == "trigger" { // as a program does that calls Create at each start
 				o.createWith(sqloutbox.CreateOptions{Order: sqloutbox.OrderCommit})
-				o.must(sqloutbox.DefaultTable.Create(o.Context(), o.account(), sqloutbox.LayoutRecord))
+				o.must(sqloutbox.DefaultTable.CreateWith(o.Context(), o.account(), sqloutbox.CreateOptions{}))
 			}
 		})
 	}
@@ -223,7 +223,7 @@ func (o *myOutbox) testInitAfterRename() {
 			o.create()
 			o.exec(`rename table omnibus_outbox to renamed`)
 			for _, outbox := range outboxes {
-				o.must(outbox.Create(o.Context(), o.db, sqloutbox.LayoutRecord))
+				o.must(outbox.CreateWith(o.Context(), o.db, sqloutbox.CreateOptions{}))
 			}
 
 			for _, outbox := range outboxes {

@@ -32,7 +32,9 @@ func (o *myOutbox) testNewIDs() {
 	} {
 		for statement, stopped := range map[string]bool{"truncate": false, "truncate table": true, "drop table": false} {
 			o.sub(fmt.Sprint(layout, " ", statement), func(o *myOutbox) {
-				create := func() { o.must(sqloutbox.DefaultTable.Create(o.Context(), o.db, layout)) }
+				create := func() {
+					o.must(sqloutbox.DefaultTable.CreateWith(o.Context(), o.db, sqloutbox.CreateOptions{Layout: layout}))
+				}
 				create()
 				topics := kafkatest.Start(o, kafkatest.Topic("outbox.event.order", 1))
 				end := o.waiting(topics, fmt.Sprintf(insert, "missing", 0))
@@ -93,7 +95,7 @@ func (o *myOutbox) testReplacedEvent() {
 		o.sub(name, func(o *myOutbox) {
 			const insert = `insert into omnibus_outbox (aggregatetype, aggregateid, payload) values ('order', 'k', '%d')`
 			o.exec(`create table omnibus_outbox (id ` + id + ` primary key, aggregatetype text, aggregateid text, payload text)`)
-			o.must(sqloutbox.DefaultTable.Create(o.Context(), o.db, sqloutbox.LayoutDebezium))
+			o.must(sqloutbox.DefaultTable.CreateWith(o.Context(), o.db, sqloutbox.CreateOptions{Layout: sqloutbox.LayoutDebezium}))
 			o.exec(`create table pause (one integer)`, fmt.Sprintf(insert, 0),
 				`create trigger keep before delete on omnibus_outbox for each row if exists (select 1 from pause) then signal sqlstate '45000'; end if`)
 			topics := kafkatest.Start(o, kafkatest.Topic("outbox.event.order", 1))
@@ -113,7 +115,7 @@ func (o *myOutbox) testReplacedEvent() {
 // Tables that JPA generates allow null everywhere.
 func (o *myOutbox) testNullTopic() {
 	o.exec(`create table omnibus_outbox (id varchar(36) primary key, aggregatetype text, aggregateid text, type text, payload text)`)
-	o.must(sqloutbox.DefaultTable.Create(o.Context(), o.db, sqloutbox.LayoutDebezium))
+	o.must(sqloutbox.DefaultTable.CreateWith(o.Context(), o.db, sqloutbox.CreateOptions{Layout: sqloutbox.LayoutDebezium}))
 	o.exec(`insert into omnibus_outbox values ('a', null, 'k', null, '1'), ('b', 'order', 'k', null, '2')`)
 	_, err := sqloutbox.DefaultTable.Status(o.Context(), o.db)
 	o.must(err)
@@ -132,7 +134,7 @@ func (o *myOutbox) testDump() {
 		sqloutbox.LayoutDebezium: "insert into omnibus_outbox (aggregatetype, aggregateid, type, payload) values ('order', 'k', '', '%d')",
 	} {
 		o.sub(string(layout), func(o *myOutbox) {
-			o.must(sqloutbox.DefaultTable.Create(o.Context(), o.db, layout))
+			o.must(sqloutbox.DefaultTable.CreateWith(o.Context(), o.db, sqloutbox.CreateOptions{Layout: layout}))
 			topics := kafkatest.Start(o, kafkatest.Topic("outbox.event.order", 1))
 			r := &sqloutbox.Relay{Config: omnibus.Config{Brokers: topics.Brokers()}}
 			send := func(n int) {
@@ -178,9 +180,9 @@ func (o *myOutbox) testInterruptedInit() {
 	for _, layout := range []sqloutbox.Layout{sqloutbox.LayoutRecord, sqloutbox.LayoutDebezium} {
 		for done := 1; ; done++ {
 			table := sqloutbox.Table(fmt.Sprintf("%s.Out`$1\"%s%d", o.name, layout, done))
-			statements := splitScript(table.MySQL().Schema(layout))
+			statements := splitScript(sqloutbox.SchemaOf(table.MySQL(), layout))
 			o.execInSession(statements[:done]...)
-			o.must(table.Create(o.Context(), o.db, layout))
+			o.must(table.CreateWith(o.Context(), o.db, sqloutbox.CreateOptions{Layout: layout}))
 			_, err := table.Status(o.Context(), o.account())
 			o.must(err)
 			if done == len(statements) {
@@ -193,13 +195,13 @@ func (o *myOutbox) testInterruptedInit() {
 func (o *myOutbox) testWrongLayout() {
 	o.exec(`create table omnibus_outbox (id char(36) primary key, aggregate_type text, aggregateid text, payload text)`)
 	for layout, column := range map[sqloutbox.Layout]string{sqloutbox.LayoutRecord: "topic", sqloutbox.LayoutDebezium: "aggregatetype"} {
-		if err := sqloutbox.DefaultTable.Create(o.Context(), o.db, layout); err == nil || !strings.Contains(err.Error(), "has no column "+column) {
+		if err := sqloutbox.DefaultTable.CreateWith(o.Context(), o.db, sqloutbox.CreateOptions{Layout: layout}); err == nil || !strings.Contains(err.Error(), "has no column "+column) {
 			o.Errorf("Create(%q) = %v, want an error about %s", layout, err, column)
 		}
 	}
 	o.exec(`alter table omnibus_outbox rename column aggregate_type to aggregatetype`)
-	o.must(sqloutbox.DefaultTable.Create(o.Context(), o.db, sqloutbox.LayoutDebezium))
-	o.must(sqloutbox.DefaultTable.Create(o.Context(), o.db, sqloutbox.LayoutRecord)) // it changes nothing once the layout is recorded
+	o.must(sqloutbox.DefaultTable.CreateWith(o.Context(), o.db, sqloutbox.CreateOptions{Layout: sqloutbox.LayoutDebezium}))
+	o.must(sqloutbox.DefaultTable.CreateWith(o.Context(), o.db, sqloutbox.CreateOptions{})) // it changes nothing once the layout is recorded
 	_, err := sqloutbox.DefaultTable.Status(o.Context(), o.account())
 	o.must(err)
 }
@@ -238,7 +240,7 @@ func (o *myOutbox) testDebezium() {
 	for name, c := range tables {
 		o.sub(name, func(o *myOutbox) {
 			o.exec(`alter database character set utf8mb4`, `create table omnibus_outbox `+c.definition)
-			o.must(sqloutbox.DefaultTable.Create(o.Context(), o.db, sqloutbox.LayoutDebezium))
+			o.must(sqloutbox.DefaultTable.CreateWith(o.Context(), o.db, sqloutbox.CreateOptions{Layout: sqloutbox.LayoutDebezium}))
 			o.exec(`insert into omnibus_outbox values (` + c.values + `)`)
 			_, err := o.begin().Exec(`insert into omnibus_outbox (id, aggregatetype, aggregateid, type, payload) values (?, 'open', ?, '', '1')`,
 				strings.NewReplacer("1", "2", "5", "8", "a", "b", "/wA=", "a").Replace(c.id), c.key)
@@ -345,7 +347,7 @@ func (o *myOutbox) testCascade() {
 
 func (o *myOutbox) testLostAutoIncrement() {
 	const insert = `insert into omnibus_outbox (aggregatetype, aggregateid, type, payload) values ('order', 'k', '', '1')`
-	o.must(sqloutbox.DefaultTable.Create(o.Context(), o.db, sqloutbox.LayoutDebezium))
+	o.must(sqloutbox.DefaultTable.CreateWith(o.Context(), o.db, sqloutbox.CreateOptions{Layout: sqloutbox.LayoutDebezium}))
 	o.exec(insert)
 	ended, _ := o.start(&sqloutbox.Relay{})
 	o.awaitRows(0)
@@ -358,7 +360,7 @@ func (o *myOutbox) testLostAutoIncrement() {
 }
 
 func (o *myOutbox) testFailingView() {
-	o.must(sqloutbox.DefaultTable.Create(o.Context(), o.db, sqloutbox.LayoutDebezium))
+	o.must(sqloutbox.DefaultTable.CreateWith(o.Context(), o.db, sqloutbox.CreateOptions{Layout: sqloutbox.LayoutDebezium}))
 	o.exec("create or replace view omnibus_outbox_rows as select omnibus_id as id, 'orders' as topic, aggregateid as `key`, "+
 		"convert(unhex(type) using utf8mb4) as value, null as headers, null as `partition`, null as created_at from omnibus_outbox",
 		`insert into omnibus_outbox (aggregatetype, aggregateid, type, payload) values ('order', 'k', 'ff', '1')`)
@@ -366,7 +368,7 @@ func (o *myOutbox) testFailingView() {
 }
 
 func (o *myOutbox) testAboveGroupConcatSize() {
-	o.must(sqloutbox.DefaultTable.Create(o.Context(), o.db, sqloutbox.LayoutDebezium))
+	o.must(sqloutbox.DefaultTable.CreateWith(o.Context(), o.db, sqloutbox.CreateOptions{Layout: sqloutbox.LayoutDebezium}))
 	o.exec(`create table items (name text)`, `insert into items values (repeat('x', 700)), (repeat('y', 700))`,
 		"create or replace view omnibus_outbox_rows as select omnibus_id as id, 'orders' as topic, aggregateid as `key`, "+
 			"(select group_concat(name) from items) as value, null as headers, null as `partition`, null as created_at from omnibus_outbox",
@@ -377,7 +379,7 @@ func (o *myOutbox) testAboveGroupConcatSize() {
 
 // Above max_allowed_packet, functions return null, and MySQL reads JSON as empty.
 func (o *myOutbox) testAbovePacketSize() {
-	o.must(sqloutbox.DefaultTable.Create(o.Context(), o.db, sqloutbox.LayoutDebezium))
+	o.must(sqloutbox.DefaultTable.CreateWith(o.Context(), o.db, sqloutbox.CreateOptions{Layout: sqloutbox.LayoutDebezium}))
 	o.exec(`insert into omnibus_outbox (aggregatetype, aggregateid, type, payload) values
 		('order', 'k', '', json_quote(repeat('x', 3000000))), ('order', 'k', '', json_quote(repeat('x', 900000)))`,
 		`set global max_allowed_packet = 500000`)
@@ -403,7 +405,7 @@ func TestMySQLTable_Statement(t *testing.T) {
 func (o *myOutbox) testOwnView() {
 	const view = "create or replace view omnibus_outbox_rows as select omnibus_id as id, topic, aggregateid as `key`, payload as value, " +
 		"null as headers, null as `partition`, null as created_at from omnibus_outbox join routes on kind = aggregatetype"
-	o.must(sqloutbox.DefaultTable.Create(o.Context(), o.db, sqloutbox.LayoutDebezium))
+	o.must(sqloutbox.DefaultTable.CreateWith(o.Context(), o.db, sqloutbox.CreateOptions{Layout: sqloutbox.LayoutDebezium}))
 	o.exec(`create table routes (kind text, topic text) collate utf8mb4_bin`, view,
 		`insert into omnibus_outbox (aggregatetype, aggregateid, type, payload) values ('order', 'k', '', '1')`)
 	ended, _ := o.start(&sqloutbox.Relay{})
@@ -420,7 +422,7 @@ func (o *myOutbox) testOwnView() {
 // The second row is omitted but not the oldest, and the last one is a copy of the row -1 with a valid topic.
 func (o *myOutbox) testFilteringView() {
 	const insert = `insert into omnibus_outbox (aggregatetype, aggregateid, type, payload) `
-	o.must(sqloutbox.DefaultTable.Create(o.Context(), o.db, sqloutbox.LayoutDebezium))
+	o.must(sqloutbox.DefaultTable.CreateWith(o.Context(), o.db, sqloutbox.CreateOptions{Layout: sqloutbox.LayoutDebezium}))
 	o.exec("create or replace view omnibus_outbox_rows as select omnibus_id as id, 'orders' as topic, aggregateid as `key`, payload as value, "+
 		"null as headers, 0 as `partition`, null as created_at from omnibus_outbox where type <> 'draft'",
 		insert+`values ('', 'k', '', '1'), ('', 'k', 'draft', '2'), ('', 'k', '', '3')`)

@@ -36,7 +36,7 @@ func TestASequenceWithACacheIsRefusedWithTheStatementThatMendsIt(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			o := &outbox{T: t, db: openOther(t, server)}
-			if err := sqloutbox.DefaultTable.Create(t.Context(), o.db, c.layout); err != nil {
+			if err := sqloutbox.DefaultTable.CreateWith(t.Context(), o.db, sqloutbox.CreateOptions{Layout: c.layout}); err != nil {
 				t.Fatal(err)
 			}
 			o.exec(c.prepare)

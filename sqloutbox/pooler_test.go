@@ -190,7 +190,7 @@ func TestTheRelayKeepsItsTableWhateverPathASessionHas(t *testing.T) {
 	t.Parallel()
 	o := newOutbox(t)
 	o.create()
-	o.exec(`create schema other; set search_path = other;` + sqloutbox.DefaultTable.Schema(sqloutbox.LayoutRecord) + `reset search_path`)
+	o.exec(`create schema other; set search_path = other;` + sqloutbox.SchemaOf(sqloutbox.DefaultTable, sqloutbox.LayoutRecord) + `reset search_path`)
 	direct := o.db
 	o.db = o.server.StartPooler("transaction", 2).Open(t)
 	defer o.db.Close()

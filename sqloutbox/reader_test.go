@@ -42,7 +42,7 @@ func TestReader_RejectsALargeRowWithoutReadingIt(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		must(DefaultTable.Create(t.Context(), db, LayoutRecord))
+		must(DefaultTable.CreateWith(t.Context(), db, CreateOptions{}))
 		large, fits := bytes.Repeat([]byte("x"), 7<<20), bytes.Repeat([]byte("x"), 1<<20)
 		for _, r := range []omnibus.Record{
 			{Value: large}, {Key: large}, {Value: fits}, {Headers: []omnibus.Header{{Key: "h", Value: large}}}, {Value: []byte("last")},

@@ -17,7 +17,7 @@ func TestARelayThatWasReplacedRefusesNothing(t *testing.T) {
 	t.Parallel()
 	db := pgtest.Start(t).Open()
 	defer db.Close()
-	if err := DefaultTable.Create(t.Context(), db, LayoutRecord); err != nil {
+	if err := DefaultTable.CreateWith(t.Context(), db, CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := db.Exec(`insert into omnibus_outbox (topic, key) values ('orders', 'a'), ('orders', 'a'), ('orders', 'a')`); err != nil {
@@ -53,7 +53,7 @@ func TestARelayThatWasReplacedForgetsNoPosition(t *testing.T) {
 	t.Parallel()
 	db := pgtest.Start(t).Open()
 	defer db.Close()
-	if err := DefaultTable.Create(t.Context(), db, LayoutRecord); err != nil {
+	if err := DefaultTable.CreateWith(t.Context(), db, CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := db.Exec(`insert into omnibus_outbox (topic, key) values ('orders', 'a')`); err != nil {
@@ -80,7 +80,7 @@ func TestARefusedRowIsNotCountedAmongThoseThatWait(t *testing.T) {
 	t.Parallel()
 	db := pgtest.Start(t).Open()
 	defer db.Close()
-	if err := DefaultTable.Create(t.Context(), db, LayoutRecord); err != nil {
+	if err := DefaultTable.CreateWith(t.Context(), db, CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := db.Exec(`insert into omnibus_outbox (topic) values ('orders')`); err != nil {
@@ -134,7 +134,7 @@ func TestWhereHeldRowsAreMissingIsNotedWhenTheyAreMoved(t *testing.T) {
 	t.Parallel()
 	db := pgtest.Start(t).Open()
 	defer db.Close()
-	if err := DefaultTable.Create(t.Context(), db, LayoutRecord); err != nil {
+	if err := DefaultTable.CreateWith(t.Context(), db, CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	_, err := db.Exec(`insert into omnibus_outbox (topic, key, partition) values ('orders', 'a', 0), ('orders', 'a', 1), ('orders', 'a', 1)`)
@@ -164,7 +164,7 @@ func TestRowsBehindARefusedOneAreHeldOneByOneWhereKeysWereIgnored(t *testing.T) 
 		t.Run(rule.String(), func(t *testing.T) {
 			db := pgtest.Start(t).Open()
 			defer db.Close()
-			if err := DefaultTable.Create(t.Context(), db, LayoutRecord); err != nil {
+			if err := DefaultTable.CreateWith(t.Context(), db, CreateOptions{}); err != nil {
 				t.Fatal(err)
 			}
 			if _, err := db.Exec(`insert into omnibus_outbox (topic, key) select 'orders', 'a' from generate_series(1, 4)`); err != nil {
@@ -197,7 +197,7 @@ func TestAHeldRowLeavesNoGapBehindWhichRecordsHaveNumbers(t *testing.T) {
 	t.Parallel()
 	db := pgtest.Start(t).Open()
 	defer db.Close()
-	if err := DefaultTable.Create(t.Context(), db, LayoutRecord); err != nil {
+	if err := DefaultTable.CreateWith(t.Context(), db, CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	_, err := db.Exec(`insert into omnibus_outbox (topic, key, partition) values ('orders', 'a', 1), ('orders', 'a', 1), ('orders', 'b', 1)`)

@@ -102,7 +102,7 @@ func (o *outbox) read(topic string, count int) []*kgo.Record {
 
 func (o *outbox) create() {
 	o.Helper()
-	if err := sqloutbox.DefaultTable.Create(o.Context(), o.db, sqloutbox.LayoutRecord); err != nil {
+	if err := sqloutbox.DefaultTable.CreateWith(o.Context(), o.db, sqloutbox.CreateOptions{}); err != nil {
 		o.Fatal(err)
 	}
 }

@@ -154,8 +154,8 @@ func TestDebezium_WithOtherNamesIsSentRejectedAndRetried(t *testing.T) {
 	inEachDatabase(t, func(o *outbox, translate func(string) string) {
 		create := func(d sqloutbox.Debezium, want string) {
 			o.Helper()
-			if err := sqloutbox.DefaultTable.CreateDebezium(o.Context(), o.db, d); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
-				o.Fatalf("CreateDebezium(%+v) = %v, want %q", d, err, want)
+			if err := sqloutbox.DefaultTable.CreateWith(o.Context(), o.db, sqloutbox.CreateOptions{Layout: sqloutbox.LayoutDebezium, Debezium: d}); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+				o.Fatalf("CreateWith(%+v) = %v, want %q", d, err, want)
 			}
 		}
 		o.exec(translate(`create table omnibus_outbox (event_id binary(2) primary key, aggregate_type varchar(99) not null, aggregate_id integer not null,
@@ -203,11 +203,11 @@ func TestDebezium_KeepsAViewThatExists(t *testing.T) {
 		}
 		view := `create or replace view omnibus_outbox_rows as select omnibus_id as id, kind as topic, ` + key + `, body as value`
 		o.exec(`create table omnibus_outbox (omnibus_id bigint `+serial+` primary key, kind text, who text, body text)`, view+` from omnibus_outbox`)
-		if err := sqloutbox.DefaultTable.CreateDebezium(o.Context(), o.db, settings); err == nil || !strings.Contains(err.Error(), "has no column headers") {
+		if err := sqloutbox.DefaultTable.CreateWith(o.Context(), o.db, sqloutbox.CreateOptions{Layout: sqloutbox.LayoutDebezium, Debezium: settings}); err == nil || !strings.Contains(err.Error(), "has no column headers") {
 			o.Fatalf("an incomplete view: got %v", err)
 		}
 		o.exec(view + `, ` + nulls + ` from omnibus_outbox`)
-		if err := sqloutbox.DefaultTable.CreateDebezium(o.Context(), o.db, settings); err != nil {
+		if err := sqloutbox.DefaultTable.CreateWith(o.Context(), o.db, sqloutbox.CreateOptions{Layout: sqloutbox.LayoutDebezium, Debezium: settings}); err != nil {
 			o.Fatal(err)
 		}
 		o.exec(`insert into omnibus_outbox (kind, who, body) values ('orders', '17', 'paid')`)
@@ -223,7 +223,7 @@ func TestDebezium_RejectsWhatAStatementCannotHave(t *testing.T) {
 	for _, d := range []sqloutbox.Debezium{
 		{KeyColumn: `a"b`}, {RouteColumn: "a,b"}, {TopicPattern: "it's"}, {TopicPattern: "${other}"}, {TopicPattern: "${routedByValue}.${routedByValue}"},
 	} {
-		if _, err := sqloutbox.DefaultTable.DebeziumSchema(d); err == nil {
+		if _, err := sqloutbox.DefaultTable.SchemaWith(sqloutbox.CreateOptions{Layout: sqloutbox.LayoutDebezium, Debezium: d}); err == nil {
 			t.Errorf("%+v is accepted", d)
 		}
 	}

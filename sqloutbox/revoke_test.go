@@ -17,7 +17,7 @@ func tenRows(t *testing.T) *sql.DB {
 	t.Helper()
 	db := pgtest.Start(t).Open()
 	t.Cleanup(func() { db.Close() })
-	execute(t, db, DefaultTable.Schema(LayoutRecord)+
+	execute(t, db, SchemaOf(DefaultTable, LayoutRecord)+
 		`insert into omnibus_outbox (topic, key, partition) select 'orders', i::text::bytea, 0 from generate_series(1, 10) i`)
 	return db
 }

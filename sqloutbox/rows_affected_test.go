@@ -118,7 +118,7 @@ func TestAPolicyWithAConditionIsInTheLogAndInTheStatus(t *testing.T) {
 func TestPoliciesThatDoNotApplyToTheViewStopNoRelay(t *testing.T) {
 	t.Parallel()
 	o := newOutbox(t)
-	o.exec(sqloutbox.DefaultTable.Schema(sqloutbox.LayoutDebezium), `alter table omnibus_outbox enable row level security`,
+	o.exec(sqloutbox.SchemaOf(sqloutbox.DefaultTable, sqloutbox.LayoutDebezium), `alter table omnibus_outbox enable row level security`,
 		`insert into omnibus_outbox (aggregatetype, aggregateid, type) values ('order', 'k', '')`)
 	defer (&outbox{T: t, db: o.asRelay(), broker: o.broker}).run(&sqloutbox.Relay{})()
 	o.awaitEmpty()
@@ -149,7 +149,7 @@ func TestRelay_WarnsOfATableThatItsOutboxHides(t *testing.T) {
 	t.Parallel()
 	o := newOutbox(t)
 	o.create()
-	o.exec(`create schema authorization current_user`, sqloutbox.DefaultTable.Schema(sqloutbox.LayoutRecord))
+	o.exec(`create schema authorization current_user`, sqloutbox.SchemaOf(sqloutbox.DefaultTable, sqloutbox.LayoutRecord))
 	defer o.relay()()
 	o.awaitTrouble("the outbox hides public.omnibus_outbox")
 }

@@ -53,7 +53,8 @@ const (
 type CreateOptions struct {
 	// Layout selects the columns of the outbox.
 	Layout Layout
-	// Debezium has the router's settings for [LayoutDebezium], as for [Table.CreateDebezium].
+	// Debezium has the router's settings for [LayoutDebezium]. They are saved for the relay, and the zero value stands for the
+	// saved ones. A view that exists is kept, so other settings than the saved ones are then an error.
 	Debezium Debezium
 	// Order is the order of events. It is saved, and existing tables are converted to it.
 	Order Order
@@ -119,52 +120,35 @@ create table if not exists {_refused} (
 );
 `
 
-// Schema returns the statements that create the outbox in Postgres, and the relay's tables. Existing tables get what they lack: the
-// columns and the trigger of [OrderCommit], and those of [LayoutDebezium].
-func (t Table) Schema(l Layout) string { return t.postgresSchema(CreateOptions{Layout: l}) }
-
-// SchemaWith is like [Table.Schema], with all options. It fails if they are not valid.
+// SchemaWith returns the statements that create the outbox in Postgres, and the relay's tables. Existing tables get what they lack: the
+// columns and the trigger of [OrderCommit], and those of [LayoutDebezium]. It fails if the options are not valid.
 func (t Table) SchemaWith(o CreateOptions) (string, error) {
 	if err := o.Validate(); err != nil {
 		return "", err
 	}
-	return t.postgresSchema(o), nil
-}
 
-func (t Table) postgresSchema(o CreateOptions) string {
 	if o.Layout == LayoutDebezium {
-		return postgres{}.debeziumSchema(t, o.Debezium.withDefaults(), Debezium{}.withDefaults(), o.Order)
+		return postgres{}.debeziumSchema(t, o.Debezium.withDefaults(), Debezium{}.withDefaults(), o.Order), nil
 	}
-	return postgres{}.schema(t, o.Order)
+	return postgres{}.schema(t, o.Order), nil
 }
 
-// Schema returns the statements that create the outbox and the relay's tables. Those for [LayoutDebezium] can run only once, and
+// SchemaWith returns the statements that create the outbox and the relay's tables. Those for [LayoutDebezium] can run only once, and
 // are for a table without an auto_increment column. The statements need one session, and have triggers between `delimiter` lines for
-// MySQL's client. They apply [OrderCommit] whatever was chosen before. [Table.Create] has none of these limits.
-func (t MySQLTable) Schema(l Layout) string { return t.schema(CreateOptions{Layout: l}) }
-
-// SchemaWith is like [MySQLTable.Schema], with all options. It fails if they are not valid.
+// MySQL's client. By default they apply [OrderCommit], whatever was chosen before. [Table.CreateWith] has none of these limits.
 func (t MySQLTable) SchemaWith(o CreateOptions) (string, error) {
 	if err := o.Validate(); err != nil {
 		return "", err
 	}
-	return t.schema(o), nil
-}
 
-func (t MySQLTable) schema(o CreateOptions) string {
 	if o.Layout == LayoutDebezium {
-		return mysql{}.debeziumSchema(t.table, o.Debezium.withDefaults(), o.Order)
+		return mysql{}.debeziumSchema(t.table, o.Debezium.withDefaults(), o.Order), nil
 	}
-	return mysql{}.schema(t.table, o.Order)
+	return mysql{}.schema(t.table, o.Order), nil
 }
 
-// Create creates the tables of Schema, in Postgres, MySQL, MariaDB or SQLite.
-func (t Table) Create(ctx context.Context, db *sql.DB, layout Layout) error {
-	return t.CreateWith(ctx, db, CreateOptions{Layout: layout})
-}
-
-// CreateWith is like [Table.Create], with all options. Programs may write to an outbox while its [Order] is changed. That needs the
-// table's owner, and fails if another transaction keeps the table locked for two seconds.
+// CreateWith creates the tables of [Table.SchemaWith], in Postgres, MySQL, MariaDB or SQLite. Programs may write to an outbox while its
+// [Order] is changed. That needs the table's owner, and fails if another transaction keeps the table locked for two seconds.
 func (t Table) CreateWith(ctx context.Context, db *sql.DB, o CreateOptions) (err error) {
 	if err := cmp.Or(t.Validate(), o.Validate()); err != nil {
 		return err

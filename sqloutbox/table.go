@@ -100,7 +100,7 @@ func (t Table) Statement(records ...omnibus.Record) (query string, args []any, e
 	return b.String() + ")", args, nil
 }
 
-// MySQLTable is an outbox table in MySQL or MariaDB, whose statements have other quotes and parameters. [Relay], [Table.Create]
+// MySQLTable is an outbox table in MySQL or MariaDB, whose statements have other quotes and parameters. [Relay], [Table.CreateWith]
 // and [Table.Status] do not need it, because they ask the database what it is.
 type MySQLTable struct{ table Table }
 

@@ -296,7 +296,7 @@ func TestARowThatIsUpdatedOnItsWayIsSentAgainAsItIsNow(t *testing.T) {
 func TestView_APayloadThatIsUpdatedWhileItsDeletionWaitsIsSent(t *testing.T) {
 	t.Parallel()
 	o := newOutbox(t)
-	o.exec(sqloutbox.DefaultTable.Schema(sqloutbox.LayoutDebezium),
+	o.exec(sqloutbox.SchemaOf(sqloutbox.DefaultTable, sqloutbox.LayoutDebezium),
 		`insert into omnibus_outbox (aggregatetype, aggregateid, type, payload) values ('order', 'k', '', '1')`)
 	tx, err := o.db.BeginTx(t.Context(), nil)
 	if err == nil {
@@ -334,7 +334,7 @@ func TestRowsWhoseTopicIsCorrectedInTheViewAreSent(t *testing.T) {
 			t.Parallel()
 			o := newOutbox(t)
 			const headers = `json_build_object('read', clock_timestamp())`
-			o.exec(sqloutbox.DefaultTable.Schema(sqloutbox.LayoutDebezium), replaceView(`aggregatetype::text`, `aggregateid`, headers),
+			o.exec(sqloutbox.SchemaOf(sqloutbox.DefaultTable, sqloutbox.LayoutDebezium), replaceView(`aggregatetype::text`, `aggregateid`, headers),
 				`insert into omnibus_outbox (aggregatetype, aggregateid, type, payload) values ('ordres', 'k', '', '1'), ('orders', 'k', '', '2')`)
 			topics := kafkatest.Start(t, kafkatest.Topic("orders", 2))
 			r := &sqloutbox.Relay{Config: omnibus.Config{Brokers: topics.Brokers()}}
@@ -352,7 +352,7 @@ func TestRowsWhoseTopicIsCorrectedInTheViewAreSent(t *testing.T) {
 func TestAViewWithRandomKeysStopsTheRelay(t *testing.T) {
 	t.Parallel()
 	o := newOutbox(t)
-	o.exec(sqloutbox.DefaultTable.Schema(sqloutbox.LayoutDebezium), replaceView(`aggregatetype::text`, `random()::text`, `null::json`),
+	o.exec(sqloutbox.SchemaOf(sqloutbox.DefaultTable, sqloutbox.LayoutDebezium), replaceView(`aggregatetype::text`, `random()::text`, `null::json`),
 		`insert into omnibus_outbox (aggregatetype, aggregateid, type) values ('orders', 'k', '')`)
 	o.wantEnd(o.db, "each time a row is read")
 }
@@ -383,7 +383,7 @@ func TestAnOlderDatabaseIsLogged(t *testing.T) {
 func TestView_WithARepeatedIDStopsTheRelay(t *testing.T) {
 	t.Parallel()
 	o := newOutbox(t)
-	o.exec(sqloutbox.DefaultTable.Schema(sqloutbox.LayoutDebezium), replaceView(`topic`, `aggregateid`, `null::json`)+`, unnest(array['orders', 'audit']) topic`,
+	o.exec(sqloutbox.SchemaOf(sqloutbox.DefaultTable, sqloutbox.LayoutDebezium), replaceView(`topic`, `aggregateid`, `null::json`)+`, unnest(array['orders', 'audit']) topic`,
 		`insert into omnibus_outbox (aggregatetype, aggregateid, type) values ('orders', 'k', '')`)
 	o.wantEnd(o.db, "several rows with one id")
 }
@@ -391,7 +391,7 @@ func TestView_WithARepeatedIDStopsTheRelay(t *testing.T) {
 func TestView_ThatOmitsARowIsReported(t *testing.T) {
 	t.Parallel()
 	o := newOutbox(t)
-	o.exec(sqloutbox.DefaultTable.Schema(sqloutbox.LayoutDebezium), replaceView(`aggregatetype::text`, `aggregateid`, `null::json`)+` where type <> 'draft'`,
+	o.exec(sqloutbox.SchemaOf(sqloutbox.DefaultTable, sqloutbox.LayoutDebezium), replaceView(`aggregatetype::text`, `aggregateid`, `null::json`)+` where type <> 'draft'`,
 		`insert into omnibus_outbox (aggregatetype, aggregateid, type) values ('orders', 'k', 'draft')`)
 	defer o.relay()()
 	o.awaitTrouble("the view omits row 3") // the trial of the trigger and the insert have taken numbers

@@ -25,7 +25,7 @@ func TestARelayWorksBehindAPoolerOrSaysWhatToSet(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer db.Close()
-	if err := sqloutbox.DefaultTable.Create(t.Context(), db, sqloutbox.LayoutRecord); err != nil {
+	if err := sqloutbox.DefaultTable.CreateWith(t.Context(), db, sqloutbox.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	pooler := server.StartPooler("transaction", 4)

@@ -64,7 +64,7 @@ func sharePooler(t *testing.T, mode string, connections int, lasts time.Duration
 	p.exec(`create table accounts (id bigint primary key, balance bigint not null)`,
 		`insert into accounts select i, 0 from generate_series(1, 20000) i`)
 	for _, outbox := range pooledOutboxes {
-		if err := outbox.Create(t.Context(), p.db, sqloutbox.LayoutRecord); err != nil {
+		if err := outbox.CreateWith(t.Context(), p.db, sqloutbox.CreateOptions{}); err != nil {
 			t.Fatal(err)
 		}
 		for range 2 {

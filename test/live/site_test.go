@@ -94,7 +94,7 @@ func (s *site) post(path, value string) {
 func (s *site) newRelay() *service {
 	db := s.postgres.Open()
 	s.Cleanup(func() { db.Close() })
-	if err := sqloutbox.DefaultTable.Create(s.Context(), db, sqloutbox.LayoutRecord); err != nil {
+	if err := sqloutbox.DefaultTable.CreateWith(s.Context(), db, sqloutbox.CreateOptions{}); err != nil {
 		s.Fatal(err)
 	}
 

@@ -60,7 +60,7 @@ func TestCommittedRowsArriveOnceThoughTheRelayIsKilled(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer db.Close()
-	if err := sqloutbox.DefaultTable.Create(t.Context(), db, sqloutbox.LayoutRecord); err != nil {
+	if err := sqloutbox.DefaultTable.CreateWith(t.Context(), db, sqloutbox.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	const kills, each, keys = 6, 40, 5
@@ -119,7 +119,7 @@ func TestRowsWithTheIDsOfEarlierOnesAreSent(t *testing.T) {
 					t.Fatal(err)
 				}
 				defer db.Close()
-				if err := sqloutbox.DefaultTable.Create(t.Context(), db, sqloutbox.LayoutRecord); err != nil {
+				if err := sqloutbox.DefaultTable.CreateWith(t.Context(), db, sqloutbox.CreateOptions{}); err != nil {
 					t.Fatal(err)
 				}
 				topics := kafkatest.Start(t, kafkatest.Topic("orders", 1))
@@ -136,7 +136,7 @@ func TestRowsWithTheIDsOfEarlierOnesAreSent(t *testing.T) {
 				if _, err := db.Exec(again); err != nil {
 					t.Fatal(err)
 				}
-				if err := sqloutbox.DefaultTable.Create(t.Context(), db, sqloutbox.LayoutRecord); err != nil {
+				if err := sqloutbox.DefaultTable.CreateWith(t.Context(), db, sqloutbox.CreateOptions{}); err != nil {
 					t.Fatal(err)
 				}
 				insert(t, db, 2, 30)
@@ -165,7 +165,7 @@ func TestATableThatGivesIDsAgainIsRefused(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := sqloutbox.DefaultTable.Create(t.Context(), db, sqloutbox.LayoutRecord); err != nil {
+	if err := sqloutbox.DefaultTable.CreateWith(t.Context(), db, sqloutbox.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	r := &sqloutbox.Relay{DB: db, Config: omnibus.Config{Brokers: kafkatest.Start(t).Brokers()}}
@@ -183,7 +183,7 @@ func TestTheKeyOfARefusedRowWaits(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer db.Close()
-	if err := sqloutbox.DefaultTable.Create(t.Context(), db, sqloutbox.LayoutRecord); err != nil {
+	if err := sqloutbox.DefaultTable.CreateWith(t.Context(), db, sqloutbox.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	const refused, keys, each = 3, 5, 400

@@ -17,7 +17,7 @@ func TestRecordsKeepTheirTimestamps(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer db.Close()
-	if err := sqloutbox.DefaultTable.Create(t.Context(), db, sqloutbox.LayoutRecord); err != nil {
+	if err := sqloutbox.DefaultTable.CreateWith(t.Context(), db, sqloutbox.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	records := make([]omnibus.Record, 500)

@@ -24,7 +24,7 @@ func TestTheRelaysSpanHasKafkasRejection(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer db.Close()
-	if err := sqloutbox.DefaultTable.Create(t.Context(), db, sqloutbox.LayoutRecord); err != nil {
+	if err := sqloutbox.DefaultTable.CreateWith(t.Context(), db, sqloutbox.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	_, err = db.Exec(`insert into omnibus_outbox (topic, headers) values ('audit', null), ('audit', '{"traceparent":"damaged"}'),

@@ -73,7 +73,7 @@ func insertRecords(t *testing.T, path string, records []omnibus.Record) {
 		t.Fatal(err)
 	}
 	defer db.Close()
-	if err := sqloutbox.DefaultTable.Create(t.Context(), db, sqloutbox.LayoutRecord); err != nil {
+	if err := sqloutbox.DefaultTable.CreateWith(t.Context(), db, sqloutbox.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	for few := range slices.Chunk(records, 1000) {

@@ -65,7 +65,7 @@ func TestMetricsTellWhatWaitsInTheOutboxAndWhoWorks(t *testing.T) {
 	server := pgtest.Start(t)
 	db := server.Open()
 	defer db.Close()
-	if err := sqloutbox.DefaultTable.Create(t.Context(), db, sqloutbox.LayoutRecord); err != nil {
+	if err := sqloutbox.DefaultTable.CreateWith(t.Context(), db, sqloutbox.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := db.Exec(`insert into omnibus_outbox (topic, value, created_at) select 'orders', 'v', now() - interval '1 hour' from generate_series(1, 3)`); err != nil {

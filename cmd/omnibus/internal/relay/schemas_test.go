@@ -24,7 +24,7 @@ func relayRows(t *testing.T, rows []omnibus.Record, flags ...string) (*kafkatest
 	server, cluster := pgtest.Start(t), kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.AutoCreate(1))
 	db := server.Open()
 	defer db.Close()
-	if err := sqloutbox.DefaultTable.Create(t.Context(), db, sqloutbox.LayoutRecord); err != nil {
+	if err := sqloutbox.DefaultTable.CreateWith(t.Context(), db, sqloutbox.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	if err := sqloutbox.Insert(t.Context(), db, rows...); err != nil {

@@ -190,7 +190,7 @@ func TestRelay_ReportsItsRoleRefusedRowsAndItsDatabaseWithoutThePassword(t *test
 	server, cluster := pgtest.Start(t), kafkatest.Start(t, kafkatest.Nodes(1))
 	db := server.Open()
 	defer db.Close()
-	if err := sqloutbox.DefaultTable.Create(t.Context(), db, sqloutbox.LayoutRecord); err != nil {
+	if err := sqloutbox.DefaultTable.CreateWith(t.Context(), db, sqloutbox.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := db.Exec(`insert into omnibus_outbox (topic, value) values ('payments ', 'v')`); err != nil {
