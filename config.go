@@ -44,9 +44,9 @@ const exactlyMinusOne = math.MinInt32
 // acknowledge, retries create no duplicates, memory and time are bounded.
 //
 // The zero value of a field means its default. The defaults are those of Kafka's Java producer 4.4 wherever it has the
-// setting, except for ClientID and SendBufferBytes. The comment of each field ends with the name of the Java setting.
-// ParseProperties and Set use the same names. The few settings that Java does not have are called "omnibus.…" there.
-// docs/settings.md lists the range of each setting.
+// setting, except for ClientID, SendBufferBytes, ZstdLevel and, in a small container, BufferBytes. The comment of each
+// field ends with the name of the Java setting. ParseProperties and Set use the same names. The few settings that Java
+// does not have are called "omnibus.…" there. docs/settings.md lists the range of each setting.
 //
 // A duration below a millisecond is an error, because it is a number without its unit, as in MaxBlock: 60000. Only Linger
 // may be as short as a microsecond.

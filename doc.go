@@ -85,9 +85,10 @@
 // # Configuration
 //
 // The zero value of every field of [Config] is its default. The defaults are those of Kafka's Java producer, except for
-// client.id and send.buffer.bytes. The comment of each field has the name of the Java setting. [ParseProperties] and
-// [Config.Set] accept these names, so an existing producer.properties file works unchanged. A key goes to the same
-// partition as with the Java client; see [Partitioner] for compatibility with other clients.
+// client.id, send.buffer.bytes, compression.zstd.level and, in a small container, buffer.memory. The comment of each
+// field has the name of the Java setting. [ParseProperties] and [Config.Set] accept these names, so an existing
+// producer.properties file works unchanged. A key goes to the same partition as with the Java client; see [Partitioner]
+// for compatibility with other clients.
 //
 // Brokers from Kafka 2.1 on are supported, and other servers that implement their protocol.
 //

@@ -74,8 +74,9 @@ type Property struct {
 	// Value is the effective value, after defaults and Java's implicit rules. It equals Default unless Support is
 	// Honoured.
 	Value string
-	// Default is the value if the setting is not set. It is Java's default, except for client.id and send.buffer.bytes.
-	// "null" and "(required)" mean that there is none.
+	// Default is the value if the setting is not set. It is Java's default, except for client.id, send.buffer.bytes
+	// and compression.zstd.level. In a small container, an unset buffer.memory has a Value below its Default. "null" and
+	// "(required)" mean that there is no default.
 	Default string
 	// Support reports whether the setting has an effect.
 	Support Support
