@@ -97,6 +97,26 @@ func (c *Client) runLookup(ctx context.Context, key string, ttl time.Duration, f
 	}
 }
 
+// replaceCached makes s the response to a lookup, without expiry. It reports whether that was the response already.
+func (c *Client) replaceCached(key string, s *Schema) (unchanged bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	q := c.cache[key]
+	if q == nil {
+		q = new(cacheEntry)
+		c.cache[key] = q
+	}
+
+	if known := q.result; known != nil {
+		if known.err == nil && s.equal(known.schema) {
+			return true
+		}
+		known.stale.Store(true)
+	}
+	q.result = &lookupResult{schema: s}
+	return false
+}
+
 // expireCacheEntry makes a response stale. An error is removed together with its cache entry, so that lookups that were caused by invalid
 // input do not accumulate.
 func (c *Client) expireCacheEntry(key string, a *lookupResult) {

@@ -63,17 +63,24 @@ func (c *Client) fetchByGUID(ctx context.Context, guid string) (*lookupResult, e
 }
 
 func (c *Client) fetchByVersion(ctx context.Context, subject string, version int) (*lookupResult, error) {
-	what := fmt.Sprintf("version %d of %s", version, subject)
-	return c.cachedLookup(ctx, what, noExpiry, func(ctx context.Context) (*Schema, error) {
-		return c.fetch(ctx, fmt.Sprintf("%s/versions/%d", subjectPath(subject), version), new(apiSchema))
+	return c.cachedLookup(ctx, versionCacheKey(subject, version), noExpiry, func(ctx context.Context) (*Schema, error) {
+		return c.fetch(ctx, versionPath(subject, version), new(apiSchema))
 	})
+}
+
+func versionCacheKey(subject string, version int) string {
+	return fmt.Sprintf("version %d of %s", version, subject)
+}
+
+func versionPath(subject string, version int) string {
+	return fmt.Sprintf("%s/versions/%d", subjectPath(subject), version)
 }
 
 // fetchReference is like fetchByVersion, but also returns deleted versions, because schemas that refer to them are still read.
 func (c *Client) fetchReference(ctx context.Context, subject string, version int) (*lookupResult, error) {
 	what := fmt.Sprintf("version %d of %s, deleted or not", version, subject)
 	return c.cachedLookup(ctx, what, noExpiry, func(ctx context.Context) (*Schema, error) {
-		return c.fetch(sr.WithParams(ctx, sr.ShowDeleted), fmt.Sprintf("%s/versions/%d", subjectPath(subject), version), new(apiSchema))
+		return c.fetch(sr.WithParams(ctx, sr.ShowDeleted), versionPath(subject, version), new(apiSchema))
 	})
 }
 

@@ -2,9 +2,11 @@ package registry
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math"
 	"path"
+	"slices"
 
 	"github.com/omnibus-kafka/omnibus/internal/baretext"
 	"github.com/omnibus-kafka/omnibus/serde"
@@ -23,8 +25,8 @@ type TopicRule struct {
 // TopicSchemas writes JSON for any topic, like [JSON], and can repeat its choice of schemas in another process. It implements
 // [serde.Schemas], for sqloutbox.Relay. A string needs no quotes.
 //
-// With [UseLatest], content that does not fit the newest version gets an earlier one, back to the version of the topic's first choice.
-// See [Fallback].
+// With [UseLatest], the versions from that of the topic's first choice on are used. A value gets the newest one that it fits: see
+// [Fallback]. A key gets the oldest one, because another id would move it to another partition.
 type TopicSchemas struct {
 	client *Client
 	rules  []TopicRule
@@ -38,7 +40,7 @@ func NewTopicSchemas(c *Client, rules ...TopicRule) *TopicSchemas {
 // schemaChoice has all that determines the bytes of a key or value. Relays store it as JSON.
 type schemaChoice struct {
 	IDs []int `json:"ids"` // in the order in which they are tried
-	// Since is the oldest version that later choices may fall back to, or 0.
+	// Since is the oldest version that later choices may use, or 0.
 	Since int `json:"since,omitempty"`
 	// HeaderSubject is set if a header has the schema's GUID, which only a subject provides.
 	HeaderSubject  string `json:"header_subject,omitempty"`
@@ -63,6 +65,9 @@ func (t *TopicSchemas) Choose(m serde.Meta, previous string) (string, error) {
 
 	before, _ := parseChoice(previous) // without one, there is no earlier version
 	choice, err := t.choose(m, &o, before.Since)
+	if errors.Is(err, ErrNotFound) {
+		return "", noSchemaError{err}
+	}
 	if err != nil {
 		return "", err
 	}
@@ -73,6 +78,11 @@ func (t *TopicSchemas) Choose(m serde.Meta, previous string) (string, error) {
 	text, err := json.Marshal(choice)
 	return string(text), err
 }
+
+// noSchemaError makes an error match serde.ErrNoSchema, and keeps its text.
+type noSchemaError struct{ error }
+
+func (e noSchemaError) Unwrap() []error { return []error{e.error, serde.ErrNoSchema} }
 
 func (t *TopicSchemas) optionsFor(m serde.Meta) (o options, found bool) {
 	defaults := t.client.config.Value
@@ -100,12 +110,11 @@ func (t *TopicSchemas) choose(m serde.Meta, o *options, since int) (schemaChoice
 	}
 
 	if o.use != useLatest {
-		selector := serializer[[]byte]{client: t.client, format: jsonTextFormat{}}
-		selected, err := selector.selectSchema(contextOf(m), o, encoderCacheKey{topic: m.Topic, key: m.IsKey}, nil)
+		fixed, err := t.fixedSchema(m, o, subject)
 		if err != nil {
 			return choice, err
 		}
-		choice.IDs = []int{selected.schema.ID}
+		choice.IDs = []int{fixed.ID}
 		return choice, nil
 	}
 
@@ -116,13 +125,32 @@ func (t *TopicSchemas) choose(m serde.Meta, o *options, since int) (schemaChoice
 	if err != nil {
 		return choice, err
 	}
-	latest := versions[0]
-	choice.IDs = []int{latest.ID}
-	choice.Since = min(since, latest.Version)
-	for _, earlier := range latest.fallbacksAmong(versions[1:]) {
-		choice.IDs = append(choice.IDs, earlier.ID)
+	choice.Since = min(since, versions[0].Version)
+	if m.IsKey {
+		slices.Reverse(versions)
+	}
+
+	preferred := versions[0]
+	choice.IDs = []int{preferred.ID}
+	for _, other := range preferred.fallbacksAmong(versions[1:]) {
+		choice.IDs = append(choice.IDs, other.ID)
 	}
 	return choice, nil
+}
+
+// fixedSchema returns the schema for options other than UseLatest.
+func (t *TopicSchemas) fixedSchema(m serde.Meta, o *options, subject string) (*Schema, error) {
+	if o.use == useVersion {
+		s, _, err := t.client.reloadVersion(contextOf(m), subject, o.number)
+		return s, err
+	}
+
+	selector := serializer[[]byte]{client: t.client, format: jsonTextFormat{}}
+	selected, err := selector.selectSchema(contextOf(m), o, encoderCacheKey{topic: m.Topic, key: m.IsKey}, nil)
+	if err != nil {
+		return nil, err
+	}
+	return selected.schema, nil
 }
 
 // Codec returns the codec for a result of Choose other than "". Unlike the serializer, it needs the quotes of a string.

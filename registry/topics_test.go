@@ -2,6 +2,8 @@ package registry_test
 
 import (
 	"bytes"
+	"errors"
+	"net/http"
 	"testing"
 
 	embedded "github.com/omnibus-kafka/omnibus/embedded/registry"
@@ -33,14 +35,36 @@ func (r *topicsRegistry) newClient() *registry.Client {
 	return client
 }
 
+func (r *topicsRegistry) subject() string {
+	if r.meta.IsKey {
+		return "orders-key"
+	}
+	return "orders-value"
+}
+
 func (r *topicsRegistry) register(kind registry.Type, text string) {
-	if _, err := r.newClient().Register(r.Context(), "orders-value", &registry.Schema{Type: kind, Text: text}); err != nil {
+	if _, err := r.newClient().Register(r.Context(), r.subject(), &registry.Schema{Type: kind, Text: text}); err != nil {
 		r.Fatal(err)
 	}
 }
 
+// deleteForGood deletes the subject, so that its versions begin at 1 again.
+func (r *topicsRegistry) deleteForGood() {
+	for _, query := range []string{"", "?permanent=true"} {
+		request, err := http.NewRequestWithContext(r.Context(), http.MethodDelete, r.url+"/subjects/"+r.subject()+query, nil)
+		if err != nil {
+			r.Fatal(err)
+		}
+		response, err := http.DefaultClient.Do(request)
+		if err != nil {
+			r.Fatal(err)
+		}
+		response.Body.Close()
+	}
+}
+
 func (r *topicsRegistry) choose(previous string, with ...registry.Option) string {
-	choice, err := registry.NewTopicSchemas(r.newClient(), registry.TopicRule{Options: with}).Choose(r.meta, previous)
+	choice, err := registry.NewTopicSchemas(r.newClient(), registry.TopicRule{IsKey: r.meta.IsKey, Options: with}).Choose(r.meta, previous)
 	if err != nil {
 		r.Fatal(err)
 	}
@@ -74,11 +98,12 @@ func TestAChoiceAloneDeterminesTheBytes(t *testing.T) {
 	}
 }
 
+func withField(name string) string {
+	return `{"type":"record","name":"Order","fields":[{"name":"` + name + `","type":"int","default":0}]}`
+}
+
 func TestAChoiceFallsBackOnlyToVersionsSinceTheFirstOne(t *testing.T) {
 	r := newTopicsRegistry(t)
-	withField := func(name string) string {
-		return `{"type":"record","name":"Order","fields":[{"name":"` + name + `","type":"int","default":0}]}`
-	}
 	r.register(registry.TypeAvro, withField("a"))
 	r.register(registry.TypeAvro, withField("b"))
 	first := r.choose("")
@@ -94,6 +119,49 @@ func TestAChoiceFallsBackOnlyToVersionsSinceTheFirstOne(t *testing.T) {
 		if got := r.encode(second, `{"`+name+`":1}`); string(got) != want {
 			t.Errorf("the field %s gives %q, want %q", name, got, want)
 		}
+	}
+}
+
+// A key's bytes decide its partition.
+func TestANewVersionChangesNoKey(t *testing.T) {
+	r := newTopicsRegistry(t)
+	r.meta.IsKey = true
+	r.register(registry.TypeAvro, withField("a"))
+	r.register(registry.TypeAvro, withField("b"))
+	first := r.choose("")
+	r.register(registry.TypeAvro, withField("c"))
+
+	second := r.choose(first)
+	for key, want := range map[string]string{`{}`: "\x00\x00\x00\x00\x02\x00", `{"c":1}`: "\x00\x00\x00\x00\x03\x02"} {
+		if got := r.encode(second, key); string(got) != want {
+			t.Errorf("the key %s gives %q, want %q", key, got, want)
+		}
+	}
+}
+
+func TestASubjectThatBeginsAgainReplacesWhatTheClientKnew(t *testing.T) {
+	r := newTopicsRegistry(t)
+	client := r.newClient()
+	fixed := registry.NewTopicSchemas(r.newClient(), registry.TopicRule{Options: []registry.Option{registry.UseVersion(1)}})
+
+	for _, names := range [][]string{{"a", "b", "c"}, {"d", "e", "f"}} {
+		for _, name := range names {
+			r.register(registry.TypeAvro, withField(name))
+		}
+
+		history, err := client.History(t.Context(), r.subject(), 1)
+		if err != nil || len(history) != 3 || history[2].Text != withField(names[0]) {
+			t.Errorf("the history is %v (%v), want it to begin with the field %s", history, err, names[0])
+		}
+		choice, err := fixed.Choose(r.meta, "")
+		if err != nil || r.encode(choice, `{"`+names[0]+`":1}`) == nil {
+			t.Errorf("the choice is %s (%v), want the field %s", choice, err, names[0])
+		}
+		r.deleteForGood()
+	}
+
+	if _, err := fixed.Choose(r.meta, ""); !errors.Is(err, registry.ErrNotFound) {
+		t.Errorf("the choice of a deleted version has the error %v", err)
 	}
 }
 

@@ -46,17 +46,36 @@ func (c *Client) History(ctx context.Context, subject string, oldest int) ([]*Sc
 	}
 
 	slices.Sort(numbers)
+	cacheIsValid := false // it is from the first version on that has not changed
 	for _, number := range slices.Backward(numbers) {
 		if number < oldest || number >= latest.Version {
 			continue
 		}
-		earlier, err := c.ByVersion(ctx, subject, number)
+
+		var earlier *Schema
+		if cacheIsValid {
+			earlier, err = c.ByVersion(ctx, subject, number)
+		} else {
+			earlier, cacheIsValid, err = c.reloadVersion(ctx, subject, number)
+		}
 		if err != nil {
 			return nil, err
 		}
 		history = append(history, earlier)
 	}
 	return history, nil
+}
+
+// reloadVersion is like ByVersion, but always asks the registry. After a permanent deletion, that gives the number to another schema.
+func (c *Client) reloadVersion(ctx context.Context, subject string, version int) (s *Schema, unchanged bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, c.config.Timeout)
+	defer cancel()
+
+	key := versionCacheKey(subject, version)
+	if s, err = c.fetch(ctx, versionPath(subject, version), new(apiSchema)); err != nil {
+		return nil, false, withPackagePrefix(fmt.Errorf("%s: %w", key, err))
+	}
+	return s, c.replaceCached(key, s), nil
 }
 
 // VersionsOf returns the versions of all subjects that have the schema, including deleted ones. The client must have returned s.
@@ -79,8 +98,7 @@ func (c *Client) DeleteVersion(ctx context.Context, subject string, version int)
 	ctx, cancel := context.WithTimeout(ctx, c.config.Timeout)
 	defer cancel()
 
-	path := fmt.Sprintf("%s/versions/%d", subjectPath(subject), version)
-	if err := c.doWithRetry(ctx, http.MethodDelete, path, nil, new(int)); err != nil {
+	if err := c.doWithRetry(ctx, http.MethodDelete, versionPath(subject, version), nil, new(int)); err != nil {
 		return withPackagePrefix(fmt.Errorf("deletion of version %d of %s: %w", version, subject, err))
 	}
 	c.invalidate(latestCacheKey(subject))

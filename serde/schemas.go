@@ -1,5 +1,11 @@
 package serde
 
+import "errors"
+
+// ErrNoSchema is wrapped by an error of [Schemas] if the schema for new records does not exist, or no longer does. After other errors,
+// the last choice stays in use.
+var ErrNoSchema = errors.New("the schema does not exist")
+
 // Schemas chooses the schemas for the keys and values of any topic, and can repeat each choice. An outbox's relay needs that, because it
 // must turn a row into the same bytes after a restart. registry.TopicSchemas implements it.
 //
