@@ -48,7 +48,7 @@
 //   - A row's way: assigner.go gives it a position in queue.go, reader.go and source.go hand it to the forwarder, checkpoint.go saves
 //     how far that got, and sweep.go deletes it. reject.go moves a rejected row, and revoke.go handles one that others have changed.
 //     deferred.go keeps the rows of a blocked topic from getting positions. overtaken.go notes which rejected rows must not be retried.
-//     encode.go applies [Relay.Schemas], and pins.go saves which ones a row has.
+//     encode.go applies [Relay.Schemas], schema_watcher.go asks for them, and pins.go saves which ones a row has.
 //   - Databases: statements.go, dialect.go, view.go, and postgres.go, mysql.go and sqlite.go. Their files _server.go have sessions and
 //     checks, _view.go Debezium's layout, _order.go the order of commits, and _backfill.go the statements of a backfill.
 //

@@ -5,10 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/forwarder"
@@ -16,11 +14,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/serde"
 )
 
-const (
-	schemaRefreshDefault = time.Minute
-	// schemaRetryPause is the pause after a lookup that has failed.
-	schemaRetryPause = time.Second
-)
+const schemaRefreshDefault = time.Minute
 
 // rowEncoder applies Relay.Schemas to rows. It belongs to the forwarder's reader, which must not wait for a registry: lookups run in the
 // background, and meanwhile only the rows that need them wait.
@@ -29,7 +23,6 @@ type rowEncoder struct {
 	queue   *queue
 	schemas serde.Schemas
 	refresh time.Duration
-	from    uint64 // see savedSchemas
 	topics  map[string]*topicSchemas
 
 	// The last row, as the table has it and as it is sent.
@@ -49,22 +42,10 @@ type topicSchemas struct {
 	checked uint64
 	err     error // of the last lookup
 
-	looking bool
-	result  atomic.Pointer[schemaLookup] // set when the lookup has ended
-	due     atomic.Bool                  // it is time for the next lookup
-	timer   *time.Timer                  // sets due
+	watcher *schemaWatcher
 }
 
 type serializers struct{ key, value serde.Serializer[[]byte] }
-
-// schemaLookup is the result of asking Relay.Schemas about a topic.
-type schemaLookup struct {
-	choice      schemaChoice
-	chosen      bool                         // choice is valid, also if there is an error
-	serializers map[schemaChoice]serializers // also for the pins
-	checked     uint64
-	err         error
-}
 
 // newRowEncoder returns nil if neither this relay nor an earlier one has schemas.
 func newRowEncoder(ctx context.Context, q *queue, schemas serde.Schemas, refresh time.Duration) *rowEncoder {
@@ -75,29 +56,23 @@ func newRowEncoder(ctx context.Context, q *queue, schemas serde.Schemas, refresh
 		schemas = noSchemas{}
 	}
 	return &rowEncoder{
-		ctx: ctx, queue: q, schemas: schemas, refresh: cmp.Or(refresh, schemaRefreshDefault), from: q.mu.schemas.From,
+		ctx: ctx, queue: q, schemas: schemas, refresh: cmp.Or(refresh, schemaRefreshDefault),
 		topics: make(map[string]*topicSchemas), bytes: []byte{},
 	}
 }
 
 // encode implements forwarder.Encoder.
 func (e *rowEncoder) encode(position uint64, stored *journal.Record) (forwarder.Encoding, error) {
-	if position < e.from {
-		return forwarder.Encoding{Record: stored}, nil
-	}
 	t := e.topic(stored.Topic)
 	if err := e.applyLookup(t); err != nil {
 		return forwarder.Encoding{}, err
-	}
-	if t.due.Load() {
-		e.startLookup(t)
 	}
 
 	var misfit error
 	for _, pin := range pinsFrom(t.pins, position) {
 		with, known := t.serializers[pin.schemaChoice]
 		if !known {
-			return e.waitForLookup(t), nil
+			return t.waitForLookup(), nil
 		}
 		if misfit = e.serialize(stored, with); misfit == nil {
 			t.unsent = max(t.unsent, position+1)
@@ -106,7 +81,7 @@ func (e *rowEncoder) encode(position uint64, stored *journal.Record) (forwarder.
 	}
 
 	if misfit == nil || position >= t.checked { // it has no pin yet, or may be written for a new version
-		return e.waitForLookup(t), nil
+		return t.waitForLookup(), nil
 	}
 	return forwarder.Encoding{}, e.queue.rejectRow(position, storableReason(misfit))
 }
@@ -126,7 +101,8 @@ func (e *rowEncoder) topic(name string) *topicSchemas {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	t := &topicSchemas{name: name, pins: q.mu.schemas.Pins[name], unsent: q.mu.unsent}
-	t.due.Store(true)
+	t.watcher = &schemaWatcher{queue: q, schemas: e.schemas, topic: name, wanted: make(chan struct{}, 1)}
+	go t.watcher.run(e.ctx, e.refresh)
 	e.topics[name] = t
 	return t
 }
@@ -185,118 +161,53 @@ func (e *rowEncoder) encodesKeys(topic string) bool {
 	return e != nil && slices.ContainsFunc(e.topic(topic).pins, func(pin schemaPin) bool { return pin.Key != "" })
 }
 
-// waitForLookup makes a row wait. After a failure, the next lookup begins only when it is due.
-func (e *rowEncoder) waitForLookup(t *topicSchemas) forwarder.Encoding {
-	if t.err == nil {
-		e.startLookup(t)
-	}
+// waitForLookup makes a row wait for the next lookup.
+func (t *topicSchemas) waitForLookup() forwarder.Encoding {
+	t.watcher.askSoon()
 	return forwarder.Encoding{Wait: true, Cause: t.err}
-}
-
-// startLookup asks for a topic's schemas in the background, unless that is under way.
-func (e *rowEncoder) startLookup(t *topicSchemas) {
-	if t.looking {
-		return
-	}
-	t.looking = true
-	if t.timer != nil {
-		t.timer.Stop()
-	}
-	t.due.Store(false)
-
-	state := e.queue.State()
-	needed, previous := pinsFrom(t.pins, state.Oldest), lastChoice(t.pins)
-	l := &schemaLookup{serializers: make(map[schemaChoice]serializers), checked: state.Next}
-	maps.Copy(l.serializers, t.serializers)
-	go func() {
-		l.err = e.lookUp(l, t.name, needed, previous)
-		t.result.Store(l)
-	}()
-}
-
-// lookUp fills l with the serializers of pins, and with a new choice.
-func (e *rowEncoder) lookUp(l *schemaLookup, topic string, pins []schemaPin, previous schemaChoice) (err error) {
-	key, value := serde.Meta{Context: e.ctx, Topic: topic, IsKey: true}, serde.Meta{Context: e.ctx, Topic: topic}
-	open := func(choice schemaChoice) (err error) {
-		with, known := l.serializers[choice]
-		if known {
-			return nil
-		}
-		if with.key, err = e.schemas.Serializer(key, choice.Key); err != nil {
-			return err
-		}
-		if with.value, err = e.schemas.Serializer(value, choice.Value); err != nil {
-			return err
-		}
-		l.serializers[choice] = with
-		return nil
-	}
-
-	// No row of the topic may need a pin any more, so its failure must not keep new rows from a choice.
-	var pinErr error
-	for _, pin := range pins {
-		pinErr = cmp.Or(pinErr, open(pin.schemaChoice))
-	}
-
-	if l.choice.Key, err = e.schemas.Choose(key, previous.Key); err != nil {
-		return err
-	}
-	if l.choice.Value, err = e.schemas.Choose(value, previous.Value); err != nil {
-		return err
-	}
-	if err := open(l.choice); err != nil {
-		return err
-	}
-	l.chosen = true
-	return pinErr
 }
 
 // applyLookup uses the result of a lookup that has ended. A new choice is saved before any row gets it.
 func (e *rowEncoder) applyLookup(t *topicSchemas) error {
-	l := t.result.Load()
+	l := t.watcher.result.Load()
 	if l == nil {
 		return nil
 	}
 
-	if l.chosen {
-		if err := e.pin(t, l.choice); err != nil {
-			return fmt.Errorf("save the schemas of the outbox: %w", err) // the next row of the topic tries again
-		}
-		t.checked = l.checked
+	pins := t.pins
+	switch l.outcome {
+	case schemasChosen:
+		pins = withChoice(pins, l.choice, t.unsent)
+	case schemasMissing: // consumers may be unable to read rows with the last choice
+		pins = endedAt(pins, t.unsent)
 	}
-	t.serializers = l.serializers
-	t.err = l.err
+	if err := e.setPins(t, pins); err != nil {
+		return fmt.Errorf("save the schemas of the outbox: %w", err) // the next row of the topic tries again
+	}
 
-	pause := e.refresh
-	if l.err != nil {
-		pause = schemaRetryPause
-	}
-	t.timer = time.AfterFunc(pause, func() { t.due.Store(true) })
-	t.result.Store(nil)
-	t.looking = false
+	t.serializers = l.serializers
+	t.checked = l.checked
+	t.err = l.err
+	t.watcher.result.CompareAndSwap(l, nil)
 	return nil
 }
 
-// pin makes a choice apply to a topic's new rows.
-func (e *rowEncoder) pin(t *topicSchemas, choice schemaChoice) error {
-	pins := withChoice(t.pins, choice, t.unsent)
+// setPins saves a topic's pins if they have changed.
+func (e *rowEncoder) setPins(t *topicSchemas, pins []schemaPin) error {
 	if slices.Equal(pins, t.pins) {
 		return nil
 	}
 
-	pins = pinsFrom(pins, e.queue.State().Oldest)
+	oldest := min(e.queue.State().Oldest, pins[len(pins)-1].Until-1) // the last pin stays, because the next choice builds on it
+	pins = pinsFrom(pins, oldest)
 	if err := e.queue.savePins(t.name, pins); err != nil {
 		return err
 	}
 
-	before := lastChoice(t.pins)
+	if now := lastChoice(pins); now != lastChoice(t.pins) {
+		e.queue.log.Info("a topic's new rows get other schemas", "topic", t.name, "key", now.Key, "value", now.Value)
+	}
 	t.pins = pins
-	if before != choice {
-		e.queue.log.Info("a topic's new rows get other schemas", "topic", t.name, "key", choice.Key, "value", choice.Value)
-	}
-	if before.Key != "" && before.Key != choice.Key {
-		e.queue.log.Warn("the schema of the keys has changed: keys move to other partitions, and lose their order across this change", "topic", t.name)
-	}
 	return nil
 }
 

@@ -4,11 +4,13 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"net/http"
 	"os"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -31,6 +33,7 @@ const (
 // governed is an outbox whose topic orders has schemas.
 type governed struct {
 	*outbox
+	url     string // of the registry
 	client  *registry.Client
 	network *kafkatest.Proxy // between relays and the registry
 }
@@ -44,7 +47,8 @@ func newGoverned(t *testing.T) *governed {
 	t.Cleanup(func() { server.Close() })
 
 	g := &governed{outbox: newOutboxOn(t, pgtest.Start(t)), network: kafkatest.NewProxy(t, strings.TrimPrefix(server.URL(), "http://"))}
-	g.client = g.newClient(server.URL())
+	g.url = server.URL()
+	g.client = g.newClient(g.url)
 	g.createOrders()
 	g.register("orders-key", `"string"`)
 	g.register("orders-value", orderV1)
@@ -72,8 +76,23 @@ func (g *governed) newClient(url string) *registry.Client {
 }
 
 func (g *governed) register(subject, text string) {
-	if _, err := g.client.Register(g.Context(), subject, &registry.Schema{Text: text}); err != nil {
+	if _, err := g.newClient(g.url).Register(g.Context(), subject, &registry.Schema{Text: text}); err != nil {
 		g.Fatal(err)
+	}
+}
+
+// deleteForGood deletes a subject, so that nobody can read records with its ids.
+func (g *governed) deleteForGood(subject string) {
+	for _, query := range []string{"", "?permanent=true"} {
+		request, err := http.NewRequestWithContext(g.Context(), http.MethodDelete, g.url+"/subjects/"+subject+query, nil)
+		if err != nil {
+			g.Fatal(err)
+		}
+		response, err := http.DefaultClient.Do(request)
+		if err != nil {
+			g.Fatal(err)
+		}
+		response.Body.Close()
 	}
 }
 
@@ -241,6 +260,70 @@ func TestRowsThatMayHaveASchemaWaitAtARelayWithout(t *testing.T) {
 
 	defer g.run(g.newRelay())()
 	g.wantOrders(`{"id":1,"note":""}`, `{"id":2,"note":""}`)
+}
+
+// A relay that has sent nothing to a topic leaves no mark on its rows, however it ends.
+func TestRowsThatNoRelayCouldSendGetTheSchemasOfTheNextOne(t *testing.T) {
+	withOtherFlags := func(g *governed) serde.Schemas { return registry.NewTopicSchemas(g.client) }
+	for name, schemas := range map[string]func(*governed) serde.Schemas{
+		"no flags":    func(*governed) serde.Schemas { return nil },
+		"other flags": withOtherFlags,
+	} {
+		t.Run(name, func(t *testing.T) {
+			g := newGoverned(t)
+			g.create()
+			g.write("orders", "17", `{"id":1}`)
+
+			first := &sqloutbox.Relay{Schemas: schemas(g)}
+			first.Config.Dial = func(context.Context, string, string) (net.Conn, error) { return nil, net.ErrClosed }
+			end := g.run(first)
+			testutil.Eventually(t, "the row has a position", func() bool { return g.count("omnibus_outbox_order") > 0 })
+			end()
+			g.forgetCleanEnd()
+
+			defer g.run(g.newRelay())()
+			g.wantOrders(`{"id":1,"note":""}`)
+		})
+	}
+}
+
+// countedSchemas counts the choices for values.
+type countedSchemas struct {
+	serde.Schemas
+	begun atomic.Int64
+}
+
+func (s *countedSchemas) Choose(m serde.Meta, previous string) (string, error) {
+	if !m.IsKey {
+		s.begun.Add(1)
+	}
+	return s.Schemas.Choose(m, previous)
+}
+
+// awaitLookup returns when a lookup that began after the call has ended.
+func (s *countedSchemas) awaitLookup(t *testing.T) {
+	before := s.begun.Load()
+	testutil.Eventually(t, "the relay asks the registry", func() bool { return s.begun.Load() >= before+2 })
+}
+
+func TestTheFirstRowAfterAPauseGetsNoSchemaThatWasDeleted(t *testing.T) {
+	g := newGoverned(t)
+	g.create()
+	relay := g.newRelay()
+	schemas := &countedSchemas{Schemas: relay.Schemas}
+	relay.Schemas = schemas
+	relay.SchemaRefresh = 10 * time.Millisecond
+	defer g.run(relay)()
+	g.write("orders", "17", "")
+	g.awaitEmpty()
+
+	g.deleteForGood("orders-value")
+	schemas.awaitLookup(t)
+	g.write("orders", "17", `{"id":1}`)
+	testutil.Eventually(t, "the row waits", func() bool { return strings.Contains(relay.Stats().JournalTrouble, "not found") })
+
+	g.register("orders-value", orderV2)
+	g.wantOrders("as it is: ", `{"id":1,"state":"new"}`)
 }
 
 // The sample is from a relay that was killed with two rows under way.

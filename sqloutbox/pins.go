@@ -10,8 +10,6 @@ import (
 // A row gets the first pin of its topic that ends after it. If it does not fit that, it gets the first later pin that it fits. Pins are
 // only appended, so a row that has fitted one always gets that one. A row after all pins was never sent, and waits for a new pin.
 type savedSchemas struct {
-	// From is the first position with a pin. Relays without schemas may have sent the rows before it.
-	From uint64                 `json:"from"`
 	Pins map[string][]schemaPin `json:"pins"` // by topic
 }
 
@@ -31,25 +29,29 @@ type schemaChoice struct {
 const openEnd = math.MaxInt64
 
 // loadSchemas continues the schemas that an earlier relay has saved. Its pins end with the rows that it may have sent, because this
-// relay may have other flags.
+// relay may have other flags. No row is sent before its partition has a saved checkpoint, so a topic without one needs no pins.
 func (q *queue) loadSchemas(saved *savedSchemas) {
-	if saved == nil {
-		if q.lease.encodes {
-			q.mu.schemas = &savedSchemas{From: q.mu.unsent, Pins: make(map[string][]schemaPin)}
-		}
+	if saved == nil && !q.lease.encodes {
 		return
 	}
 
-	for _, pins := range saved.Pins {
-		endLastPin(pins, q.mu.unsent)
+	q.mu.schemas = &savedSchemas{Pins: make(map[string][]schemaPin)}
+	for partition := range q.mu.partitionIDs {
+		pins := []schemaPin{{Until: openEnd}} // the rows were sent as they are
+		if saved != nil {
+			pins = saved.Pins[partition.Topic]
+		}
+		q.mu.schemas.Pins[partition.Topic] = endedAt(pins, q.mu.unsent)
 	}
-	q.mu.schemas = saved
 }
 
-func endLastPin(pins []schemaPin, until uint64) {
-	if len(pins) > 0 && pins[len(pins)-1].Until == openEnd {
-		pins[len(pins)-1].Until = until
+// endedAt returns pins of which none applies to new rows. No row from the position unsent on has been encoded.
+func endedAt(pins []schemaPin, unsent uint64) []schemaPin {
+	pins = slices.Clone(pins)
+	if last := len(pins) - 1; last >= 0 && pins[last].Until == openEnd {
+		pins[last].Until = unsent
 	}
+	return pins
 }
 
 // pinsFrom returns the pins that the row at a position may get, in order.
@@ -70,13 +72,18 @@ func lastChoice(pins []schemaPin) schemaChoice {
 
 // withChoice returns pins in which a choice applies to new rows. No row from the position unsent on has been encoded.
 func withChoice(pins []schemaPin, choice schemaChoice, unsent uint64) []schemaPin {
-	pins = slices.Clone(pins)
+	pins = endedAt(pins, unsent)
 	if len(pins) > 0 && lastChoice(pins) == choice {
 		pins = pins[:len(pins)-1]
-	} else {
-		endLastPin(pins, unsent)
 	}
 	return append(pins, schemaPin{choice, openEnd})
+}
+
+// pinsOf returns the pins of a topic. They must not be changed.
+func (q *queue) pinsOf(topic string) []schemaPin {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.mu.schemas.Pins[topic]
 }
 
 // savePins replaces the pins of a topic. After an error the table may have the old ones or the new ones.
