@@ -160,15 +160,37 @@ func TestANewVersionIsUsedAtOnceAndStopsNoProgram(t *testing.T) {
 	g.wantDecoded("orders", `{"id":1,"note":"a"}`, `{"id":2,"state":"paid"}`, `{"id":3,"state":"new"}`, `{"id":4,"note":"b"}`)
 }
 
-func TestANewVersionIsFoundWithoutAMisfit(t *testing.T) {
+func TestANewVersionIsFoundWithoutARequest(t *testing.T) {
 	g := newGoverned(t, "--value-schema", "latest", "-X", "latest.cache.ttl.sec=1")
 	g.register("orders-value", registry.TypeAvro, orderV1)
 	g.mustPost("orders", `{"id":1}`, asJSON)
 
-	want := fmt.Sprintf(`"value_schema_id":%d}`, g.register("orders-value", registry.TypeAvro, orderV2))
-	testutil.Eventually(t, "the agent uses the new version", func() bool {
-		return strings.Contains(g.mustPost("orders", `{"records":[{"value":{"id":1}}]}`, asAvro), want)
+	g.register("orders-value", registry.TypeAvro, orderV2)
+	testutil.Eventually(t, "the agent has stored the new version", func() bool {
+		stored, _ := os.ReadFile(filepath.Join(g.dir, "omnibus-agent-schemas.json"))
+		return strings.Contains(string(stored), `"version":2`)
 	})
+	g.mustPost("orders", `{"id":2}`, asJSON)
+	g.wantDecoded("orders", `{"id":1,"note":null}`, `{"id":2,"state":"new"}`)
+}
+
+// A key's bytes decide its partition.
+func TestANewVersionChangesNoKey(t *testing.T) {
+	g := newGoverned(t, "--key-schema", "latest")
+	g.register("orders-key", registry.TypeAvro, orderV1)
+	g.mustPost("orders", `{"key":{"id":1},"value":"first"}`, asEnvelope)
+
+	g.register("orders-key", registry.TypeAvro, orderV2)
+	g.mustPost("orders", `{"key":{"id":2,"state":"paid"},"value":"other"}`, asEnvelope)
+	g.mustPost("orders", `{"key":{"id":1},"value":"second"}`, asEnvelope)
+
+	keys := make(map[string]string)
+	for _, r := range g.sent("orders") {
+		keys[string(r.Value)] = string(r.Key)
+	}
+	if len(keys) != 3 || keys["first"] != keys["second"] {
+		t.Errorf("the keys are %q", keys)
+	}
 }
 
 func TestARetryIsRecognizedAfterTheSchemaHasChanged(t *testing.T) {

@@ -51,7 +51,7 @@ func (e *Encoding) encoderFor(p *Part, state *subjectState) (*schema.Encoder, er
 // versionsFor returns the schema for a part, followed by those that it falls back to.
 func (e *Encoding) versionsFor(p *Part, state *subjectState) []*registry.Schema {
 	if !p.isNamed() {
-		return state.forRule(p.rule.Version)
+		return state.forRule(p.rule)
 	}
 
 	id := p.NamedID

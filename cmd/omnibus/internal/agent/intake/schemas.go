@@ -25,10 +25,8 @@ type SchemaCatalog struct {
 	SchemaConfig
 	ctx      context.Context // ends the requests to the registry
 	subjects sync.Map        // a *subject for each name
-	// latestKeys has the names of the subjects whose latest version is used for keys.
-	latestKeys sync.Map
-	missing    sync.Map   // the last *schemaFailure of each topic whose schema is unknown
-	saving     sync.Mutex // held while a subject's state is replaced and stored
+	missing  sync.Map        // the last *schemaFailure of each topic whose schema is unknown
+	saving   sync.Mutex      // held while a subject's state is replaced and stored
 }
 
 // schemaFailure is the rejection of a request for lack of a schema.
@@ -59,9 +57,6 @@ func OpenSchemas(ctx context.Context, config SchemaConfig, allowed Allowlist) *S
 
 func (c *SchemaCatalog) subjectOfRule(topic string, rule *schema.Rule) *subject {
 	name, _ := c.Topics.Subject(topic, rule.IsKey, rule.Message) // it was checked with the flags
-	if rule.IsKey && rule.Version == 0 {
-		c.latestKeys.LoadOrStore(name, true)
-	}
 	return c.subject(name)
 }
 
@@ -77,15 +72,8 @@ func (c *SchemaCatalog) subject(name string) *subject {
 
 // logChange logs that a subject has another latest version.
 func (c *SchemaCatalog) logChange(subject string, before, now *registry.Schema) {
-	if before.ID == now.ID {
-		return
-	}
-
-	attributes := []any{"subject", subject, "version", now.Version, "id", now.ID}
-	if _, isKey := c.latestKeys.Load(subject); isKey {
-		c.Log.Warn("the schema of the keys has changed: keys move to other partitions, and lose their order across this change", attributes...)
-	} else {
-		c.Log.Info("a subject has another latest version", attributes...)
+	if before.ID != now.ID {
+		c.Log.Info("a subject has another latest version", "subject", subject, "version", now.Version, "id", now.ID)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/schema"
 	"github.com/omnibus-kafka/omnibus/registry"
 )
 
@@ -28,13 +29,12 @@ type subject struct {
 	state   atomic.Pointer[subjectState]
 	// awaited is set once this process has given the registry the time to correct the stored copy.
 	awaited atomic.Bool
-	stale   atomic.Bool
 
 	mu      sync.Mutex
 	running *subjectRefresh // or nil
 	next    *subjectRefresh // begins after running; or nil
 	err     error           // of the last refresh
-	timer   *time.Timer     // sets stale
+	timer   *time.Timer     // begins the next refresh
 }
 
 // subjectState is a subject at one time. Only its encoders change.
@@ -64,12 +64,17 @@ func (s *subjectState) find(matches func(*registry.Schema) bool) *registry.Schem
 	return nil
 }
 
-// forRule returns the version with a number, or for 0 the latest one and those that it falls back to.
-func (s *subjectState) forRule(number int) (versions []*registry.Schema) {
+// forRule returns the versions for a rule, in the order in which they are tried. Keys get the oldest one first, because another id would
+// move them to other partitions.
+func (s *subjectState) forRule(rule *schema.Rule) (versions []*registry.Schema) {
 	for _, version := range s.versions {
-		if version.Version == number || number == 0 && version.Version >= s.since {
+		if version.Version == rule.Version || rule.Version == 0 && version.Version >= s.since {
 			versions = append(versions, version)
 		}
+	}
+
+	if rule.IsKey {
+		slices.Reverse(versions)
 	}
 	return versions
 }
@@ -79,13 +84,8 @@ func textHash(s *registry.Schema) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// current returns the copy, and has it refreshed in the background if it is old.
-func (s *subject) current() *subjectState {
-	if s.stale.Load() && s.stale.CompareAndSwap(true, false) {
-		s.requestRefresh()
-	}
-	return s.state.Load()
-}
+// current returns the copy.
+func (s *subject) current() *subjectState { return s.state.Load() }
 
 // lastErr returns why the last refresh failed, or nil.
 func (s *subject) lastErr() error {
@@ -152,7 +152,9 @@ func (s *subject) refresh(r *subjectRefresh) {
 	if s.timer != nil {
 		s.timer.Stop()
 	}
-	s.timer = time.AfterFunc(s.catalog.Topics.Refresh, func() { s.stale.Store(true) })
+	if s.catalog.ctx.Err() == nil { // also without requests, so that the next one gets no version that was deleted long ago
+		s.timer = time.AfterFunc(s.catalog.Topics.Refresh, func() { s.requestRefresh() })
+	}
 	s.startNextLocked()
 }
 
