@@ -3,6 +3,8 @@ package live
 import (
 	"context"
 	"crypto/rand"
+	"database/sql"
+	"encoding/binary"
 	"fmt"
 	"net/http"
 	"os"
@@ -14,9 +16,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	embedded "github.com/omnibus-kafka/omnibus/embedded/registry"
 	"github.com/omnibus-kafka/omnibus/internal/sim/pgtest"
 	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
+	"github.com/omnibus-kafka/omnibus/registry"
 	"github.com/omnibus-kafka/omnibus/sqloutbox"
 )
 
@@ -27,6 +31,10 @@ type site struct {
 	kafka    *kafkatest.Kafka
 	source   *kafkatest.Cluster // of the copy
 	postgres *pgtest.Server
+	db       *sql.DB
+
+	schemas         *registry.Client // of the registry that the services read
+	registryNetwork *kafkatest.Proxy // between them and it
 
 	agent, relay, log, folder, copy *service
 	agentURL, logDir, folderDir     string
@@ -37,6 +45,8 @@ const (
 	journalBytes = "4194304"
 	// recordBytesMax is max.request.size of the copy.
 	recordBytesMax = 100_000
+	// typedTopic is the topic whose values the agent and the relay encode. It has no schema at first.
+	typedTopic = "typed"
 )
 
 // needsAllReplicas makes a topic reject records while a broker is stopped.
@@ -46,6 +56,9 @@ func startSite(t *testing.T) *site {
 	s := &site{T: t, program: buildCommand(t), postgres: pgtest.Start(t), logDir: t.TempDir(), folderDir: t.TempDir()}
 	s.kafka = kafkatest.StartKafka(t, 3, kafkatest.BehindProxies(), kafkatest.Property("auto.create.topics.enable", "false"))
 	s.source = kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("copy", 3))
+
+	s.kafka.CreateTopic(typedTopic, 1, nil)
+	s.startSchemas()
 
 	s.agent = s.newAgent()
 	s.relay = s.newRelay()
@@ -61,6 +74,37 @@ func startSite(t *testing.T) *site {
 	return s
 }
 
+// startRegistry returns the URL of a new schema registry.
+func (s *site) startRegistry() string {
+	server, err := embedded.Open(embedded.Config{})
+	if err != nil {
+		s.Fatal(err)
+	}
+	s.Cleanup(func() { server.Close() })
+	return server.URL()
+}
+
+func (s *site) startSchemas() {
+	url := s.startRegistry()
+	s.registryNetwork = kafkatest.NewProxy(s, strings.TrimPrefix(url, "http://"))
+
+	var err error
+	if s.schemas, err = registry.New(registry.Config{URLs: []string{url}}); err != nil {
+		s.Fatal(err)
+	}
+}
+
+func (s *site) registryURL() string { return "http://" + s.registryNetwork.Addr() }
+
+// register gives a topic's values the schema of a number, and returns such a value.
+func (s *site) register(topic string) (encoded string) {
+	schema, err := s.schemas.Register(s.Context(), topic+"-value", &registry.Schema{Text: `"long"`})
+	if err != nil {
+		s.Fatal(err)
+	}
+	return string(binary.BigEndian.AppendUint32([]byte{0}, uint32(schema.ID))) + "\x02"
+}
+
 func (s *site) all() []*service { return []*service{s.agent, s.relay, s.log, s.folder, s.copy} }
 
 func (s *site) newService(name string, feed func(key, value string), args ...string) *service {
@@ -74,7 +118,8 @@ func (s *site) newAgent() *service {
 	address := testutil.FreeAddr(s)
 	s.agentURL = "http://" + address + "/topics/"
 	feed := func(key, value string) { s.post("agent?key="+key, value) }
-	return s.newService("agent", feed, "agent", "--dir", s.TempDir(), "--topics=agent", "--listen=127.0.0.1:0", "--http", address, "--bytes-max", journalBytes)
+	return s.newService("agent", feed, "agent", "--dir", s.TempDir(), "--topics=agent,"+typedTopic, "--listen=127.0.0.1:0", "--http", address,
+		"--bytes-max", journalBytes, "--registry", s.registryURL(), "--value-schema", typedTopic+"=latest")
 }
 
 func (s *site) post(path, value string) {
@@ -92,16 +137,18 @@ func (s *site) post(path, value string) {
 }
 
 func (s *site) newRelay() *service {
-	db := s.postgres.Open()
-	s.Cleanup(func() { db.Close() })
-	if err := sqloutbox.DefaultTable.CreateWith(s.Context(), db, sqloutbox.CreateOptions{}); err != nil {
+	s.db = s.postgres.Open()
+	s.Cleanup(func() { s.db.Close() })
+	if err := sqloutbox.DefaultTable.CreateWith(s.Context(), s.db, sqloutbox.CreateOptions{}); err != nil {
 		s.Fatal(err)
 	}
 
-	feed := func(key, value string) {
-		_, _ = db.ExecContext(s.Context(), `insert into omnibus_outbox (topic, key, value) values ('relay', $1, $2)`, []byte(key), []byte(value))
-	}
-	return s.newService("relay", feed, "relay", s.postgres.URL())
+	feed := func(key, value string) { s.insert("relay", key, value) }
+	return s.newService("relay", feed, "relay", s.postgres.URL(), "--registry", s.registryURL(), "--value-schema", typedTopic+"=latest")
+}
+
+func (s *site) insert(topic, key, value string) {
+	_, _ = s.db.ExecContext(s.Context(), `insert into omnibus_outbox (topic, key, value) values ($1, $2, $3)`, topic, []byte(key), []byte(value))
 }
 
 func (s *site) newCopy() *service {
@@ -113,7 +160,8 @@ func (s *site) newCopy() *service {
 
 	feed := func(key, value string) { client.Produce(s.Context(), kgo.KeyStringRecord(key, value), nil) }
 	return s.newService("copy", feed, "copy", "copy", "--from-brokers", s.source.Brokers()[0], "--follow", "--resume="+s.TempDir(),
-		"--on-bad-input=skip", "-X", fmt.Sprint("max.request.size=", recordBytesMax))
+		"--on-bad-input=skip", "-X", fmt.Sprint("max.request.size=", recordBytesMax),
+		"--from-registry", s.registryURL(), "--registry", s.startRegistry(), "--register")
 }
 
 func (s *site) newFollower(name, dir, input string) *service {

@@ -85,6 +85,22 @@ func troubleCases(s *site) []troubleCase {
 		end:     func() { s.cutOff(false) },
 		english: `the cluster does not answer`, chinese: `集群没有响应`,
 	}, {
+		name: "the registry is cut off", kind: health.Registry, in: []*service{s.agent, s.relay, s.copy}, // the others end
+		cause: func() {
+			s.registryNetwork.Refuse(true)
+			s.registryNetwork.CutAll()
+			s.register(typedTopic)
+
+			s.insert(typedTopic, "k", "1")
+			s.copy.feed("k", s.register("copy"))
+			s.post(typedTopic, "1")
+		},
+		end: func() {
+			s.registryNetwork.Refuse(false)
+			s.post(typedTopic, "1")
+		},
+		english: `the schema registry cannot be used`, chinese: `无法使用 schema registry`,
+	}, {
 		name: "an archive is damaged", kind: health.File, in: []*service{s.log, s.folder},
 		cause: func() {
 			for _, path := range damaged {

@@ -168,6 +168,7 @@ func (a *agent) run(ctx context.Context, config omnibus.Config) error {
 	a.service.Watch(func() service.State {
 		return service.State{
 			Producer: producer, Rejected: rejected.Total(), RejectedInput: store.RejectedInput(), JournalErr: store.Err(), Refusals: store.Refusals(),
+			RegistryErr: schemas.RegistryErr(),
 		}
 	})
 	a.printAddresses()

@@ -75,7 +75,10 @@ func (t *topicSource) openJob(ctx context.Context) (err error) {
 	}
 
 	t.display.watchSource(func() service.State {
-		return service.State{SourceErr: t.job.Trouble(), ClusterErr: t.job.TargetTrouble(), Behind: t.job.Behind(), BehindUnit: health.Records}
+		return service.State{
+			SourceErr: t.job.Trouble(), ClusterErr: t.job.TargetTrouble(), RegistryErr: t.job.RegistryTrouble(),
+			Behind: t.job.Behind(), BehindUnit: health.Records,
+		}
 	})
 	return t.job.Describe(ctx)
 }
@@ -170,7 +173,8 @@ func (t *topicSource) handleBadRecord(bad *topiccopy.BadRecordError) {
 }
 
 func (t *topicSource) reportTrouble(err error, isOfSource bool) {
-	if !isOfSource || !t.display.service.HasLog() { // a service logs the troubles of its source
+	isListed := isOfSource || !t.display.hasProducer.Load() // see State.ClusterErr
+	if !isListed || !t.display.service.HasLog() {
 		t.ledger.errors.print(fmt.Errorf("still trying: %w", err))
 	}
 }

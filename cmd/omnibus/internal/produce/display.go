@@ -23,6 +23,7 @@ type display struct {
 	service *service.Service // nil if nobody can watch
 
 	sourceState     func() service.State // may be nil
+	hasProducer     atomic.Bool          // the service has been given one
 	stuckTopics     func() []string      // whose reading is paused; may be nil
 	warningsPrinted int                  // of the source; one goroutine at a time prints them
 }
@@ -68,6 +69,7 @@ func (d *display) watch(producer *omnibus.Producer, rejected func() int64, refus
 		return
 	}
 
+	d.hasProducer.Store(true)
 	d.service.SetProducer(producer)
 	d.service.Watch(func() service.State {
 		var state service.State

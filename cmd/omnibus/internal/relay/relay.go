@@ -163,6 +163,23 @@ func (o *Options) watch(ctx context.Context, s *service.Service, r *sqloutbox.Re
 	s.Watch(func() service.State {
 		rows, rejected, err := backlog()
 		producer := r.Producer()
-		return service.State{Producer: producer, Standby: producer == nil, Backlog: rows, Rejected: rejected, DatabaseErr: cmp.Or(r.DatabaseErr(), err)}
+		return service.State{
+			Producer: producer, Standby: producer == nil, Backlog: rows, Rejected: rejected,
+			DatabaseErr: cmp.Or(r.DatabaseErr(), err), RegistryErr: registryErr(producer),
+		}
 	})
+}
+
+// registryErr returns why the registry cannot be used, while rows wait for it. producer may be nil.
+func registryErr(producer *omnibus.Producer) error {
+	if producer == nil {
+		return nil
+	}
+
+	for _, wait := range producer.Stats().JournalWaits {
+		if schema.IsRegistryFailure(wait.Err) {
+			return wait.Err
+		}
+	}
+	return nil
 }

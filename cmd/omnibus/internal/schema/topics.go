@@ -2,6 +2,7 @@ package schema
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -70,6 +71,11 @@ func (f *TopicFlags) Open(factory *cli.Factory, cluster *connect.Flags, log *slo
 	}
 	t.library = registry.NewTopicSchemas(t.client.Client, forLibrary...)
 	return t, nil
+}
+
+// IsRegistryFailure reports whether the error of reading a subject is the registry's fault: it is unavailable, or rejects the login.
+func IsRegistryFailure(err error) bool {
+	return errors.Is(err, registry.ErrUnreachable) || errors.Is(err, registry.ErrRefused)
 }
 
 // IsEmpty reports whether records pass unseen.

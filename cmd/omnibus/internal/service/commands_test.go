@@ -3,14 +3,17 @@ package service_test
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/clitest"
@@ -255,5 +258,45 @@ func TestProduce_CountsSkippedLinesAlsoIfItEndsByItself(t *testing.T) {
 	testutil.Eventually(t, "the page has it", func() bool { return strings.Contains(s.get("/state"), `"kind":"input"`) })
 	if served := s.get("/health") + s.get("/state"); strings.Contains(served, "private") {
 		t.Error(served)
+	}
+}
+
+func TestAgent_BlamesARegistryThatRejectsItsLogin(t *testing.T) {
+	t.Parallel()
+	cluster := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("t", 1))
+	registry := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		http.Error(w, `{"error_code":401,"message":"Unauthorized"}`, http.StatusUnauthorized)
+	}))
+	t.Cleanup(registry.Close)
+
+	address := testutil.FreeAddr(t)
+	s := run(t, "", "agent", "--dir", t.TempDir(), "--topics=t", "--listen=127.0.0.1:0", "--http", address, "-b", cluster.Brokers()[0],
+		"--registry", registry.URL, "--value-schema=latest")
+	s.awaitHealth("it has started", isOK)
+
+	response, err := http.Post("http://"+address+"/topics/t", "application/json", strings.NewReader("1"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	response.Body.Close()
+
+	s.awaitHealth("there is a trouble", func(h health.Report) bool { return len(h.Troubles) > 0 })
+	if events, _ := s.events(); !slices.Contains(events, "registry began") || slices.Contains(events, "journal began") {
+		t.Errorf("got %q", events)
+	}
+}
+
+func TestCopy_LogsATargetThatIsDownAtTheStartOnce(t *testing.T) {
+	t.Parallel()
+	source := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("t", 1))
+	target := kafkatest.Start(t, kafkatest.Nodes(1))
+	target.StopBroker(0)
+
+	s := run(t, "", "copy", "t", "--from-brokers", source.Brokers()[0], "-b", target.Brokers()[0], "--follow", "--resume="+t.TempDir())
+	s.awaitHealth("a run without a log would have said that it still tries", func(h health.Report) bool {
+		return len(h.Troubles) > 0 && time.Since(h.Troubles[0].Since) > 8*time.Second
+	})
+	if _, messages := s.events(); strings.Contains(fmt.Sprint(messages), "still trying") {
+		t.Errorf("got %q", messages)
 	}
 }

@@ -38,6 +38,8 @@ type Job struct {
 	watched watched
 	slots   slots
 	codecs  sync.Map // a recordbatch.Codec by the name of the target
+	// registryErrs has an error for each *topicCopy that waits for a registry.
+	registryErrs sync.Map
 
 	done, total atomic.Int64 // offsets
 	isPlanned   atomic.Bool

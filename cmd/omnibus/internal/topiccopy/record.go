@@ -181,13 +181,15 @@ func (c *topicCopy) saveKey(key []byte) []byte {
 
 // translate replaces the schema ids of a record. A service waits for a registry that does not respond.
 func (c *topicCopy) translate(ctx context.Context, record *omnibus.Record) error {
-	for attempt := 0; ; attempt++ {
-		err := c.translator.Translate(ctx, record)
-		if !c.config.Follow || !errors.Is(err, registry.ErrUnreachable) || ctx.Err() != nil {
-			return err
-		}
-		if attempt == 0 {
-			c.config.Warn("reading is paused: " + err.Error())
-		}
+	err := c.translator.Translate(ctx, record)
+	if err == nil || !c.config.Follow {
+		return err
 	}
+
+	defer c.job.registryErrs.Delete(c)
+	for errors.Is(err, registry.ErrUnreachable) && ctx.Err() == nil {
+		c.job.registryErrs.Store(c, err)
+		err = c.translator.Translate(ctx, record)
+	}
+	return err
 }

@@ -128,6 +128,14 @@ func (j *Job) Trouble() error {
 // TargetTrouble returns why the copy's own requests to the target fail at the moment, or nil.
 func (j *Job) TargetTrouble() error { return oldestTrouble(j.to, &j.config.Target, "target") }
 
+// RegistryTrouble returns why reading waits for a registry at the moment, or nil.
+func (j *Job) RegistryTrouble() error {
+	for _, err := range j.registryErrs.Range {
+		return err.(error)
+	}
+	return nil
+}
+
 func oldestTrouble(cluster *fetch.Cluster, side *Side, role string) error {
 	troubles := cluster.Troubles()
 	if len(troubles) == 0 {

@@ -58,7 +58,9 @@ func (s *Store) recordFull(topic string, full *journalsource.FullError) error {
 // Refusals returns the topics whose records are rejected for the time being, each with the cause.
 func (s *Store) Refusals() map[string]error {
 	refusals := s.journalRefusals()
-	s.Schemas.addRefusals(refusals)
+	if s.Schemas.RegistryErr() == nil { // otherwise that is the trouble
+		s.Schemas.addRefusals(refusals)
+	}
 	return refusals
 }
 

@@ -97,3 +97,20 @@ func (c *SchemaCatalog) addRefusals(refusals map[string]error) {
 		}
 	}
 }
+
+// RegistryErr returns why the registry cannot be used, while records are rejected for lack of a schema. An outage that the known schemas
+// cover keeps no record from Kafka.
+func (c *SchemaCatalog) RegistryErr() error {
+	refusals := make(map[string]error)
+	c.addRefusals(refusals)
+	if len(refusals) == 0 {
+		return nil
+	}
+
+	for _, s := range c.subjects.Range {
+		if err := s.(*subject).lastErr(); schema.IsRegistryFailure(err) {
+			return err
+		}
+	}
+	return nil
+}
