@@ -28,18 +28,28 @@ type probe struct {
 // check returns why no broker responds, or nil. stats are the current ones of p. It may block for some seconds.
 func (c *probe) check(ctx context.Context, p *omnibus.Producer, stats *omnibus.Stats) error {
 	if n := stats.ConnectionsClosed + stats.MetadataFailures; n != c.failures {
-		c.failures, c.signAt = n, time.Now()
+		c.failures = n
+		c.signAt = time.Now()
 	}
 	if stats.LastAnswer.After(c.failedAt) {
 		c.err = nil
 	}
-	suspected := c.err != nil || !stats.LastAnswer.After(c.signAt) || stats.Pending > 0 || len(stats.TopicWaits) > 0
-	if !suspected || broker.IsPermanent(c.err) && time.Since(c.failedAt) < loginPause {
-		return c.err
+
+	recordsWait := stats.Pending > 0 || len(stats.TopicWaits) > 0
+	isSuspected := c.err != nil || recordsWait || !stats.LastAnswer.After(c.signAt)
+	isLoginPaused := broker.IsPermanent(c.err) && time.Since(c.failedAt) < loginPause
+	if isSuspected && !isLoginPaused {
+		c.ping(ctx, p)
 	}
+	return c.err
+}
+
+// ping asks the cluster, and records the result.
+func (c *probe) ping(ctx context.Context, p *omnibus.Producer) {
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, pingTimeout)
 	defer cancel()
+
 	switch err := p.Ping(ctx); {
 	case errors.Is(err, omnibus.ErrClosed): // says nothing about the cluster
 	case err == nil || p.Stats().LastAnswer.After(began):
@@ -48,7 +58,7 @@ func (c *probe) check(ctx context.Context, p *omnibus.Producer, stats *omnibus.S
 		if c.err == nil {
 			c.downSince = began
 		}
-		c.err, c.failedAt = err, time.Now()
+		c.err = err
+		c.failedAt = time.Now()
 	}
-	return c.err
 }
