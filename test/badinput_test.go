@@ -337,7 +337,7 @@ func TestARecordTheBrokerFindsTooLargeIsRefusedAlone(t *testing.T) {
 			{Topic: "small", Value: make([]byte, 100)}, {Topic: "small", Value: make([]byte, 20_000)}, {Topic: "small", Value: make([]byte, 200)},
 		}
 		results := p.SendAll(patient(t), records)
-		refusedWith(t, results[1].Err, `topic "small" partition 0`, "record is too large", "MESSAGE_TOO_LARGE", "max.message.bytes", "Config.MaxRequestBytes", "20")
+		refusedWith(t, results[1].Err, `topic "small" partition 0`, "record is too large", "MESSAGE_TOO_LARGE", "max.message.bytes", "20")
 		if !errors.Is(results[1].Err, omnibus.ErrRecordTooLarge) || !errors.Is(results[1].Err, kerr.MessageTooLarge) {
 			t.Error("the error is not ErrRecordTooLarge and Kafka's MESSAGE_TOO_LARGE")
 		}

@@ -24,7 +24,7 @@ func (idleInterceptor) After(any, omnibus.Ack, error)                           
 
 func TestBuffer_ChargesWhatIsKeptForEachRecord(t *testing.T) {
 	const bufferBytes = 1 << 20
-	const topicBytes = bufferBytes - bufferBytes/16 // without the spare share
+	const topicBytes = bufferBytes - bufferBytes/32*3 // without the spare share
 	var sum atomic.Int64
 	shared := func(omnibus.Ack, error) {}
 	for name, c := range map[string]struct {
