@@ -529,6 +529,9 @@ func TestATransactionWithADistantClusterTakesTwoRoundTrips(t *testing.T) {
 		if err := r.transact(nil, record("first")); err != nil {
 			r.Fatal(err)
 		}
+		if len(r.cluster.Requests(sim.AddPartitionsToTxn)) == 0 {
+			r.Error("one slow response was enough to take the coordinator for distant")
+		}
 
 		began := time.Now()
 		if err := r.transact(nil, record("second")); err != nil {
