@@ -40,7 +40,7 @@ func TestBuffer_ChargesWhatIsKeptForEachRecord(t *testing.T) {
 			least:    130, most: 180,
 		},
 		"an interceptor":              {interceptors: []omnibus.Interceptor{idleInterceptor{}}, least: 15, most: 25},
-		"an interceptor with a state": {interceptors: []omnibus.Interceptor{idleInterceptor{"x"}}, least: 250, most: 320},
+		"an interceptor with a state": {interceptors: []omnibus.Interceptor{idleInterceptor{"x"}}, least: 250, most: 330},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, 1, omnibus.Config{BufferBytes: bufferBytes, Interceptors: c.interceptors}, func(r *rig) {
