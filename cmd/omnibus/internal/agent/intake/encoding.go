@@ -208,7 +208,8 @@ func (e *Encoding) applyToPart(p *Part, w *DecodeWorkspace) (err error) {
 			continue
 		}
 
-		hasID := e.Form == Encoded || e.Form == Text && len(content) > 0 && content[0] == 0
+		beginsLikeID := len(content) > 0 && content[0] == 0
+		hasID := e.Form == Encoded || (e.Form == Text && beginsLikeID)
 		if hasID {
 			if err := e.checkID(p, state, w, i); err != nil {
 				return err
