@@ -15,6 +15,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/sasl/plain"
@@ -320,23 +321,27 @@ func TestACopyOfAConfigurationHasSettingsOfItsOwn(t *testing.T) {
 	}
 }
 
+// The provider runs outside the bubble, on a real socket. Fake time passes only while no connection to it is open.
 func TestCloseEndsTheRenewalOfAToken(t *testing.T) {
-	if testing.Short() {
-		t.Skip("waits for a token to be due")
-	}
-	t.Parallel()
-
-	const life = 10 * time.Second
+	const life = time.Hour
 	var requests atomic.Int32
-	renewalEnded := make(chan struct{})
+	renewalBegan := make(chan struct{})
+	renewalCanceled := make(chan bool, 1)
 	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Connection", "close")
 		if requests.Add(1) == 1 {
 			fmt.Fprintf(w, `{"access_token":"t","expires_in":%.0f}`, life.Seconds())
 			return
 		}
+
 		io.Copy(io.Discard, r.Body) // only then does the server notice the client's end
-		<-r.Context().Done()
-		close(renewalEnded)
+		close(renewalBegan)
+		select {
+		case <-r.Context().Done():
+			renewalCanceled <- true
+		case <-time.After(20 * time.Second):
+			renewalCanceled <- false
+		}
 	}))
 	defer provider.Close()
 
@@ -348,24 +353,30 @@ func TestCloseEndsTheRenewalOfAToken(t *testing.T) {
 	}
 	config.Logger = slog.New(slog.DiscardHandler)
 	config.Dial = func(context.Context, string, string) (net.Conn, error) { return nil, errors.New("offline") }
-	p, err := Open(t.Context(), config)
-	if err != nil {
-		t.Fatal(err)
-	}
 
-	logIn := func(timeout time.Duration) {
-		ctx, cancel := context.WithTimeout(t.Context(), timeout)
-		defer cancel()
-		p.settings.connection.SASL.Authenticate(ctx, "broker") // the second one gives up, and leaves its renewal behind
-	}
-	logIn(life)
-	time.Sleep(life * 8 / 10)
-	logIn(500 * time.Millisecond)
-	p.Close()
+	synctest.Test(t, func(t *testing.T) {
+		p, err := Open(t.Context(), config)
+		if err != nil {
+			t.Fatal(err)
+		}
+		mechanism := p.settings.connection.SASL
+		if _, _, err := mechanism.Authenticate(t.Context(), "broker"); err != nil {
+			p.Close()
+			t.Fatal(err)
+		}
+		time.Sleep(life * 9 / 10)
 
-	select {
-	case <-renewalEnded:
-	case <-time.After(life): // well below the renewal's own timeout
-		t.Errorf("the renewal still runs, after %d requests", requests.Load())
-	}
+		// The second login gives up, and leaves its renewal behind.
+		ctx, giveUp := context.WithCancel(t.Context())
+		go func() {
+			<-renewalBegan
+			giveUp()
+		}()
+		mechanism.Authenticate(ctx, "broker")
+		p.Close()
+
+		if canceled := <-renewalCanceled; !canceled {
+			t.Error("the renewal still runs after Close")
+		}
+	})
 }
