@@ -177,7 +177,7 @@ func (f *Forwarder) Err() error {
 	if err := f.lastErr.Load(); err != nil {
 		return *err
 	}
-	return nil
+	return f.sent.Load().firstTopicErr() // any topic that goes on clears lastErr
 }
 
 // BlockedErr is like Err, but also returns the errors of single partitions and of the connections.

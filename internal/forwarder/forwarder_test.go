@@ -125,3 +125,20 @@ func TestForwarder_FailsTheWaitersOfUnsentRecordsAtItsEnd(t *testing.T) {
 		}
 	})
 }
+
+func TestForwarder_KeepsATopicsWaitReasonWhenAnotherTopicBegins(t *testing.T) {
+	onCluster(t, func(t *testing.T, brokers *sim.Cluster) {
+		source := newSource()
+		p := start(t, brokers, source)
+		reason := errors.New("the topic is in doubt")
+		p.recordWaitReason("stuck", reason, false)
+
+		source.add("a")
+		time.Sleep(time.Minute)
+		wantLog(t, brokers, "a")
+		if err := p.Err(); !errors.Is(err, reason) {
+			t.Errorf("the error is %v, want %v", err, reason)
+		}
+		p.finish()
+	})
+}

@@ -1,6 +1,7 @@
 package forwarder
 
 import (
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -86,6 +87,18 @@ func (p *Progress) setTopicErr(topic string, err error) {
 	}
 }
 
+// firstTopicErr returns the reason of the first topic by name whose records are not passed on, or nil.
+func (p *Progress) firstTopicErr() error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if len(p.mu.topics) == 0 {
+		return nil
+	}
+
+	topics := slices.Collect(maps.Keys(p.mu.topics))
+	return p.mu.topics[slices.Min(topics)]
+}
+
 // topicBlockedErr is like blockedErr, for one topic.
 func (p *Progress) topicBlockedErr(through *pipeline.Pipeline, topic string) error {
 	p.mu.Lock()
@@ -148,7 +161,8 @@ func (p *Progress) AllFinished(cp *checkpoint.Checkpoint, first, last uint64) bo
 	return true
 }
 
-// markAcked records that the log has the record at a position.
+// markAcked records that the log has the record at a position. Calls do not overlap: the reader makes its own before it sends the
+// partition's first record, and the send loop makes all later ones.
 func (p *partitionState) markAcked(position uint64) { p.acked.Store(max(p.acked.Load(), position)) }
 
 // lastPosition returns the position of the last record that was passed on. Its acknowledgement may come before last is set.
