@@ -76,6 +76,7 @@ type loneNote struct {
 
 // SaveNote stores notes without records, after all groups that were appended so far, and waits until they are on the disk. No group
 // with a note of their names may be appended meanwhile. It takes several syncs, so it is for the rare note that has no record to go with.
+// After an error of the disk the notes stay readable, and are written with the next ones.
 func (l *Log) SaveNote(ctx context.Context, notes ...Note) error {
 	if err := l.WaitWritten(ctx); err != nil {
 		return err
