@@ -240,7 +240,7 @@ func (d mysql) addKeyTrigger(ctx context.Context, l *lease, k lockedKey) error {
 		return d.replaceKeyTrigger(ctx, l, tx, k, triggers)
 	})
 	if err != nil && mysqlPrivilegeErrors.MatchString(err.Error()) {
-		return fmt.Errorf("the trigger that keeps the order of commits needs the privileges TRIGGER, LOCK TABLES, SELECT, INSERT, UPDATE and DELETE, "+
+		return fmt.Errorf("the trigger that keeps the order of commits needs the permissions TRIGGER, LOCK TABLES, SELECT, INSERT, UPDATE and DELETE, "+
 			"and with a binary log SUPER or log_bin_trust_function_creators=1: grant them, or choose --order insert (%w)", err)
 	}
 	return err

@@ -297,7 +297,7 @@ func (mysqlView) createGuard(ctx context.Context, l *lease, tx querier) error {
 			_, err = l.exec(ctx, tx, trigger.create)
 		}
 		if err != nil && (find() != nil || !onOutbox) {
-			return fmt.Errorf("its triggers need the right TRIGGER, and with a binary log SUPER or log_bin_trust_function_creators: %w", err)
+			return fmt.Errorf("its triggers need the permission TRIGGER, and with a binary log SUPER or log_bin_trust_function_creators: %w", err)
 		}
 	}
 	return nil
