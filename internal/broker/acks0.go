@@ -31,6 +31,11 @@ func (u *unconfirmedWrite) isRecent(now time.Time) bool {
 	return !u.at.IsZero() && now.Sub(u.at) < acks0RejectWindow
 }
 
+// lacksReceipt reports whether an unanswered call has records with acks=0 that count as sent without the response that it asked for.
+func (c *call) lacksReceipt() bool {
+	return c.produce != nil && c.produce.OneWay && c.expectsResponse && c.maybeSent
+}
+
 // ConfirmAcks0 waits until the outcome of the last acks=0 requests is known, or until ctx ends. It sends a request after them, and the
 // broker either responds to it or has closed the connection.
 func (c *Conn) ConfirmAcks0(ctx context.Context) {

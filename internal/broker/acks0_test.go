@@ -3,7 +3,9 @@ package broker
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"net"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -44,6 +46,33 @@ func TestAHangUpSoonAfterAcksZeroIsARefusal(t *testing.T) {
 					t.Errorf("cause %v, lost %v, want %v", err, lost, test.reason)
 				}
 			})
+		})
+	}
+}
+
+func TestALostReceiptIsAWarning(t *testing.T) {
+	for _, oneWay := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			cfg := scripted(t, func(b *scriptedBroker) {
+				b.handshake()
+				b.answer(b.read(), produced(0))
+				b.read()
+			})
+			var log strings.Builder
+			cfg.Logger = slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))
+
+			c, r := start(t, cfg)
+			for range 2 {
+				call := request(1, 10)
+				call.OneWay = oneWay
+				mustProduce(t, c, call)
+				<-r.told
+			}
+			cause := r.cause()
+
+			if warned := strings.Contains(log.String(), "records with acks=0 may be lost"); warned != oneWay {
+				t.Errorf("one way %v, cause %v: the warnings are %q", oneWay, cause, log.String())
+			}
 		})
 	}
 }

@@ -267,15 +267,21 @@ func (c *Conn) onLoopExit() {
 	if c.loops.Add(-1) > 0 {
 		return
 	}
-	cause, overMetrics := c.closeCause(), false
+	cause := c.closeCause()
+	var overMetrics, mayLoseRecords bool
 	for left, sent, ok := c.popRemaining(); ok; left, sent, ok = c.popRemaining() {
 		overMetrics = overMetrics || left.key == kmsg.GetTelemetrySubscriptions.Int16() || left.key == kmsg.PushTelemetry.Int16()
+		mayLoseRecords = mayLoseRecords || left.lacksReceipt()
 		c.failRemaining(left, sent, cause)
 	}
 	c.counters.Closed.Add(1)
-	if IsCleanClose(cause) || overMetrics { // client metrics have their own connection; with acks=0, Lost means rejected records
+	switch {
+	case IsCleanClose(cause) || overMetrics: // client metrics have their own connection; with acks=0, Lost means rejected records
 		c.logger.Debug("connection closed", "reason", cause)
-	} else {
+	case mayLoseRecords:
+		c.counters.Lost.Add(1)
+		c.logger.Warn("connection lost", "error", fmt.Errorf("%w; records with acks=0 may be lost", cause))
+	default:
 		c.counters.Lost.Add(1)
 		c.logger.Log(context.Background(), c.disconnectLogLevel(cause), "connection lost", "error", cause)
 	}

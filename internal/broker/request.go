@@ -19,6 +19,8 @@ type ProduceCall struct {
 	// Unverified means that the partitions have been added to the transaction by the client. Then only versions below 12 are
 	// used, because from version 12 on leaders add the partitions themselves (KIP-890).
 	Unverified bool
+	// OneWay means that the records have acks=0, even if Wire asks for a response. They are not sent again if it is lost.
+	OneWay bool
 	// Tag is for the caller. The connection does not use it.
 	Tag any
 	// Deadline is when the connection is closed if this request is still unanswered. If it is zero, Produce sets it to

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -32,7 +33,7 @@ func (c *Core) needsReceipt(r *Request) bool {
 // fails only while it is written, so the broker does not have it.
 func (r *Request) isSentOneWay(written bool, err error) bool {
 	lacksOnlyReceipt := written && r.acks != 0
-	return r.oneWay && (err == nil || lacksOnlyReceipt)
+	return r.OneWay && (err == nil || lacksOnlyReceipt)
 }
 
 // handleOneWay ends a batch with acks=0 that was written. a is its receipt, if it has one.
@@ -42,9 +43,15 @@ func (c *Core) handleOneWay(r *Request, sent RequestBatch, a *PartitionResponse)
 	if isRejected && n.state == connUp {
 		n.state = connClosing
 		n.acks0Closes.suspected = true
-		c.effects.Disconnect(n, &broker.ConnLostError{Address: n.Address, Err: broker.ErrClosedAfterAcks0})
+		c.effects.Disconnect(n, &broker.ConnLostError{Address: n.Address, Err: c.rejectionError(sent.Partition, a)})
 	}
 	c.handleAck(sent, &PartitionResponse{Offset: -1, LogAppendTime: -1})
+}
+
+// rejectionError names the error of a receipt, which the broker's log does not have. It is only text: no other record fails with it.
+func (c *Core) rejectionError(p *Partition, a *PartitionResponse) error {
+	reason := c.Config.BrokerError(p.Topic.Name, a.Code, a.Message).Error()
+	return fmt.Errorf("%w: topic %s, partition %d: %s", ErrRejectedOneWay, p.Topic.Name, p.Part.Number, reason)
 }
 
 // mayLeaveConnection reports whether nothing of the partition can still be on its way over its connection.

@@ -8,6 +8,8 @@ var (
 	ErrDeliveryTimeout = errors.New("delivery.timeout.ms expired before the broker responded: check the accompanying cause, or raise Config.DeliveryTimeout")
 	// ErrTooLarge means that the topic rejects the record even in a batch of its own.
 	ErrTooLarge = errors.New("record is too large: make it smaller, or raise the topic's max.message.bytes")
+	// ErrRejectedOneWay is the reason for closing a connection on which a receipt had an error.
+	ErrRejectedOneWay = errors.New("the broker rejected records with acks=0: they are lost, and later ones on this connection may be")
 	// ErrInDoubt means that neither the leader nor its log shows whether the batch was written.
 	ErrInDoubt = errors.New("the broker no longer has the producer's sequence state for this partition, " +
 		"so it is unknown whether the record is in the log; read the partition to find out")

@@ -35,7 +35,7 @@ func (s *script) Send(n *Node, r *Request) bool {
 		}
 		parts = append(parts, text)
 	}
-	if r.oneWay && r.acks != 0 {
+	if r.OneWay && r.acks != 0 {
 		parts = append(parts, "with a receipt")
 	}
 	s.print("send r%d %s %s", s.requests, nodeName(n), strings.Join(parts, "; "))
