@@ -280,7 +280,7 @@ func (c *Conn) onLoopExit() {
 		c.logger.Debug("connection closed", "reason", cause)
 	case mayLoseRecords:
 		c.counters.Lost.Add(1)
-		c.logger.Warn("connection lost", "error", fmt.Errorf("%w; records with acks=0 may be lost", cause))
+		c.logger.Warn("connection lost", "error", cause, "effect", "records with acks=0 may be lost")
 	default:
 		c.counters.Lost.Add(1)
 		c.logger.Log(context.Background(), c.disconnectLogLevel(cause), "connection lost", "error", cause)

@@ -12,9 +12,14 @@ import (
 //   - After an outage, TCP waits for up to two minutes before it sends a packet again. And a device on the way that has forgotten
 //     an idle connection, such as a load balancer, never responds. So while nothing that is sent is acknowledged, the broker is
 //     dialed again, again and again. Once it accepts a new connection, the old one is given up.
+//   - A broker that throttles a request with acks=0 stops reading, and has no response to say so. A new connection would overtake the
+//     records on the old one. So a write that is blocked behind such a request waits while the broker responds on other connections.
 
 // progressInterval is the interval of these checks.
 const progressInterval = time.Second
+
+// silentThrottleMax limits how long a write waits for a broker that may be throttling without a response.
+const silentThrottleMax = 5 * time.Minute
 
 // tcpProgress is the system's state of a connection.
 type tcpProgress struct {
@@ -45,10 +50,50 @@ func (c *Conn) checkProgressLocked(now time.Time) {
 		c.mu.acked = p.acked
 		c.extendDeadlinesLocked(now.Add(c.cfg.requestTimeout()))
 	}
-	if p.dead && c.mu.stopDialing == nil {
-		ctx, stop := context.WithTimeout(context.Background(), c.cfg.requestTimeout())
-		c.mu.stopDialing = stop
-		go c.probeDial(ctx)
+
+	switch {
+	case p.dead:
+		c.startProbeLocked(c.probeDial)
+	case c.mayBeThrottledSilentlyLocked(now):
+		c.startProbeLocked(c.probeHandshake)
+	}
+}
+
+// startProbeLocked runs probe on another goroutine, unless one is running. The probe must call endProbeLocked.
+func (c *Conn) startProbeLocked(probe func(context.Context)) {
+	if c.mu.stopDialing != nil {
+		return
+	}
+	ctx, stop := context.WithTimeout(context.Background(), c.cfg.requestTimeout())
+	c.mu.stopDialing = stop
+	go probe(ctx)
+}
+
+func (c *Conn) endProbeLocked() {
+	c.mu.stopDialing()
+	c.mu.stopDialing = nil
+}
+
+// mayBeThrottledSilentlyLocked reports whether a write that follows a request with acks=0 has used up half of its time.
+func (c *Conn) mayBeThrottledSilentlyLocked(now time.Time) bool {
+	calls, last := &c.mu.calls, c.mu.unconfirmed.at
+	isWriting := calls.begun > calls.written
+	followsAcks0 := !last.IsZero() && now.Sub(last) < silentThrottleMax
+	return isWriting && followsAcks0 && calls.at(calls.written).deadline.Sub(now) < c.cfg.requestTimeout()/2
+}
+
+// probeHandshake gives the unsent requests more time if the broker responds on a new connection. A frozen broker only accepts one.
+func (c *Conn) probeHandshake(ctx context.Context) {
+	other, err := Connect(ctx, c.cfg, c.address)
+	if err == nil {
+		other.Close(nil)
+	}
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.endProbeLocked()
+	if err == nil && !c.mu.closed {
+		c.extendDeadlinesLocked(time.Now().Add(c.cfg.requestTimeout()))
 	}
 }
 
@@ -74,8 +119,7 @@ func (c *Conn) probeDial(ctx context.Context) {
 		conn.Close()
 	}
 	c.mu.Lock()
-	c.mu.stopDialing()
-	c.mu.stopDialing = nil
+	c.endProbeLocked()
 	forgotten := err == nil && !c.mu.closed && c.progress().dead
 	if forgotten {
 		c.closeLocked(c.connLostErrorLocked(ErrDeadConn))

@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 	"errors"
+	"io"
 	"net"
 	"testing"
 	"testing/synctest"
@@ -57,6 +58,48 @@ func TestADeadConnectionIsGivenUpOnceTheBrokerTakesAnother(t *testing.T) {
 			t.Errorf("%v after %v, want the connection given up once the broker takes another", err, took)
 		}
 	})
+}
+
+func TestAWriteAfterAcksZeroWaitsForABrokerThatResponds(t *testing.T) {
+	for name, test := range map[string]struct {
+		pause           time.Duration // in which the broker reads nothing
+		frozen, written bool
+	}{
+		"throttled": {pause: 100 * time.Second, written: true},
+		"frozen":    {pause: 40 * time.Second, frozen: true},
+		"stuck":     {pause: 6 * time.Minute},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				cfg := scriptedWithin(t, 1000, func(b *scriptedBroker) {
+					b.handshake()
+					b.read()
+					time.Sleep(test.pause)
+					io.Copy(io.Discard, b.conn)
+				})
+				c, r := connect(t, cfg), newRecorder()
+				c.progress = func() tcpProgress { return tcpProgress{} }
+				cfg.Dial = scripted(t, func(b *scriptedBroker) {
+					if !test.frozen {
+						b.handshake()
+					}
+					b.ignore()
+				}).Dial
+
+				c.Start(r)
+				mustProduce(t, c, request(0, 100))
+				<-r.told
+				mustProduce(t, c, request(0, 100_000))
+				if o := <-r.told; (o.err == nil) != test.written {
+					t.Errorf("%v, want written %v", o, test.written)
+				}
+
+				c.Close(nil)
+				r.cause()
+				time.Sleep(test.pause)
+			})
+		})
+	}
 }
 
 // pausing is a connection whose process is suspended for a while at its first deadline.
