@@ -158,7 +158,7 @@ func TestWhatABrokerMayHaveRefusedWithoutAcksIsUnknown(t *testing.T) {
 	c := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("t", 1))
 	c.Disconnect(kafkatest.Produce, kafkatest.Always)
 	r := onCluster(t, c, strings.NewReader("one\ntwo\n"), "produce t -X acks=0")
-	expect(t, r, cli.ExitUnknown, "2 0 0 0 2", "0 of 2 records acked", "brokers closed the connection")
+	expect(t, r, cli.ExitUnknown, "2 0 0 0 2", "0 of 2 records acked", "a connection ended")
 }
 
 func TestLettersAndSummaryAreWrittenAfterAnInterruptThoughTheBrokerHangs(t *testing.T) {

@@ -38,7 +38,7 @@ func (s *Summary) sentText() string {
 			s.ReceiveWindowBytes>>10)
 	}
 	if s.sentOnly && s.connsLost > 0 {
-		fmt.Fprintf(&b, "; brokers closed the connection %s, which is how they reject records with acks=0: any of them may be lost",
+		fmt.Fprintf(&b, "; a connection ended %s, which is how brokers reject records with acks=0: any of them may be lost",
 			cli.FormatCountWithNoun(uint64(s.connsLost), "time"))
 	}
 	if s.status.fatal && s.Acked == 0 && s.Unknown == 0 { // records that were never accepted do not count as not written
