@@ -184,7 +184,7 @@ func (t *avroType) numberMatchScore(v *jsonValue) int {
 
 // matchesFields reports whether an object has the keys of a record: all required ones, and no others.
 func (t *avroType) matchesFields(object *jsonValue) bool {
-	members, all := object.membersByField(make([]*jsonValue, 0, inlineMembers), len(t.fields), t.fieldIndex)
+	members, all := object.membersByField(make([]*jsonValue, 0, inlineMembers), len(t.fields), t.fieldOf)
 	for i, value := range members {
 		f := &t.fields[i]
 		if _, optional := f.typ.nullBranch(); value == nil && f.encodedDefault == nil && !optional {

@@ -55,7 +55,7 @@ func (t *avroType) appendRecord(dst []byte, v *jsonValue) ([]byte, error) {
 	if !v.isObject() {
 		return nil, newMismatchError(t.String(), v)
 	}
-	members, all := v.membersByField(make([]*jsonValue, 0, inlineMembers), len(t.fields), t.fieldIndex)
+	members, all := v.membersByField(make([]*jsonValue, 0, inlineMembers), len(t.fields), t.fieldOf)
 	for i, value := range members {
 		f := &t.fields[i]
 		if value == nil {
@@ -79,6 +79,15 @@ func (t *avroType) appendRecord(dst []byte, v *jsonValue) ([]byte, error) {
 		return nil, t.unknownFieldError(v.toAny().(map[string]any))
 	}
 	return dst, nil
+}
+
+// fieldOf is the fieldFinder of a record. Most objects have the order of their schema.
+func (t *avroType) fieldOf(name string, position int) (int, bool) {
+	if position < len(t.fields) && t.fields[position].name == name {
+		return position, true
+	}
+	index, ok := t.fieldIndex[name]
+	return index, ok
 }
 
 // unknownFieldError returns the error for a key that the record does not have. Without the error, its value would be lost.

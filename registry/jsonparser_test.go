@@ -45,7 +45,8 @@ func parserSamples() []string {
 	}
 	return []string{
 		` {"a":[1,-0.5e+3,true,false,null,{},[]], "b" : {"a":"x\n\u00e9\ud83d\ude00é","c":"\\"},"":0}`, `{"a":1,"\u0061b":{"a":2},"aa":10}`,
-		`[0,1E5,"",[[]]]`, `-12.5`, `"\""`, `{` + many.String() + `"k":1}`,
+		`[0,1E5,"",[[]]]`, `["a text of several words, \"é\" and ~\u007f!#[]\\ among them","12345678"]`,
+		`{"a1b":1,"a2b":2,"a12b":3,"ab":4}`, `-12.5`, `"\""`, `{` + many.String() + `"k":1}`,
 	}
 }
 

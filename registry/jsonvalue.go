@@ -76,12 +76,15 @@ func (v *jsonValue) hasKeyTwice() bool {
 	return false
 }
 
+// fieldFinder returns the index of the field with a name. position is that of the name in its object.
+type fieldFinder func(name string, position int) (index int, ok bool)
+
 // membersByField returns, for each of a schema's fields, the member of an object with its name, or nil. It uses the memory of
 // room, which must be empty. all reports whether each member has a field of its own.
-func (v *jsonValue) membersByField(room []*jsonValue, fields int, index map[string]int) (members []*jsonValue, all bool) {
+func (v *jsonValue) membersByField(room []*jsonValue, fields int, fieldOf fieldFinder) (members []*jsonValue, all bool) {
 	members, all = slices.Grow(room, fields)[:fields], true
-	for _, member := range v.parts() {
-		if i, ok := index[member.key]; ok && members[i] == nil {
+	for position, member := range v.parts() {
+		if i, ok := fieldOf(member.key, position); ok && members[i] == nil {
 			members[i] = member
 		} else {
 			all = false

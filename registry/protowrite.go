@@ -74,6 +74,12 @@ func newProtoWriter(d protoreflect.MessageDescriptor, options protojson.Unmarsha
 	return w
 }
 
+// fieldOf is the fieldFinder of a message.
+func (w *protoWriter) fieldOf(name string, _ int) (int, bool) {
+	index, ok := w.index[name]
+	return index, ok
+}
+
 func protoFormOf(d protoreflect.MessageDescriptor) protoForm {
 	name, wellKnown := strings.CutPrefix(string(d.FullName()), "google.protobuf.")
 	switch {
@@ -126,7 +132,7 @@ func (w *protoWriter) appendMessage(dst []byte, v *jsonValue) (_ []byte, ok bool
 		dst, err := w.appendWithProtoJSON(dst, text)
 		return dst, err == nil && checkMessageNumbers(w.descriptor, v) == nil
 	}
-	members, all := v.membersByField(make([]*jsonValue, 0, inlineMembers), len(w.fields), w.index)
+	members, all := v.membersByField(make([]*jsonValue, 0, inlineMembers), len(w.fields), w.fieldOf)
 	if !all || !v.isObject() {
 		return nil, false
 	}

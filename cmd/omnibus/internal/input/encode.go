@@ -47,17 +47,20 @@ func encodeContent(ctx context.Context, record *omnibus.Record, by Encoder, what
 	if by == nil || content == nil {
 		return content, nil
 	}
-	if !utf8.Valid(content) {
+
+	encoded, headers, err := by.Encode(ctx, record.Tag, record.Headers, content, bare)
+	if err == nil {
+		record.Headers = headers
+		return encoded, nil
+	}
+
+	if !utf8.Valid(content) { // no schema accepts that
 		return nil, cli.BadInput("the "+what+" is not valid UTF-8, which JSON requires", text.EncodingHint)
 	}
-	content, headers, err := by.Encode(ctx, record.Tag, record.Headers, content, bare)
 	if misfit, ok := errors.AsType[*SchemaMismatchError](err); ok {
 		return nil, cli.BadInput("the "+what+" "+misfit.Text, cmp.Or(misfit.Fix, "correct it, or choose another --"+what+"-schema"))
 	}
-	if err == nil {
-		record.Headers = headers
-	}
-	return content, err
+	return nil, err
 }
 
 // warnIfNoSchemaID calls warn if the content is text but consumers expect a schema id. It then returns an empty string, so that it

@@ -228,7 +228,8 @@ func (r *RowMapper) mapJSONFields(names ColumnNames) error {
 		if err != nil {
 			return errNotUTF8(fmt.Sprintf("the name of column %d", i+1))
 		}
-		r.fields = append(r.fields, column{index: i, name: name, field: append(field, ':'), form: form, numbers: r.numbers})
+		field = slices.Grow(append(field, ':'), shortBytes)
+		r.fields = append(r.fields, column{index: i, name: name, field: field, form: form, numbers: r.numbers})
 	}
 	return nil
 }

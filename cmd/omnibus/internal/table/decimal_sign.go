@@ -114,7 +114,7 @@ func (r *RowMapper) LearnDecimalSigns(sample []Row) (ambiguous error) {
 		}
 
 		for _, row := range sample {
-			if cell := row.Fields[field.index]; !r.isNull(cell) {
+			if cell := row.Fields[field.index]; !r.isNull(&cell) {
 				r.learnDecimalSign(field, field.numbers.newSign(cell.Text))
 			}
 		}
@@ -130,7 +130,7 @@ func (r *RowMapper) findAmbiguousNumber(field *column, sample []Row) error {
 	for _, row := range sample {
 		cell := row.Fields[field.index]
 		isNumber := field.form == Number || field.numbers.differsFromJSON(cell.Text)
-		if !isNumber || r.isNull(cell) {
+		if !isNumber || r.isNull(&cell) {
 			continue
 		}
 

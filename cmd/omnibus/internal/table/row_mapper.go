@@ -28,7 +28,7 @@ func (r *RowMapper) FillRecord(record *omnibus.Record, row []Field) (err error) 
 			return err
 		}
 	}
-	if index := r.timestamp.index; index >= 0 && len(row[index].Text) > 0 && !r.isNull(row[index]) {
+	if index := r.timestamp.index; index >= 0 && len(row[index].Text) > 0 && !r.isNull(&row[index]) {
 		if record.Timestamp, err = r.parseTimestamp(row[index].Text); err != nil {
 			return r.timestamp.wrapError(err)
 		}
@@ -43,7 +43,7 @@ func (r *RowMapper) FillRecord(record *omnibus.Record, row []Field) (err error) 
 		switch {
 		case len(cell) == 0 && r.columns.OmitEmpty:
 			continue
-		case r.isNull(row[header.index]):
+		case r.isNull(&row[header.index]):
 			cell = nil
 		}
 		r.list = append(r.list, omnibus.Header{Key: header.name, Value: cell})
@@ -69,20 +69,27 @@ func (r *RowMapper) buildJSONObject(row []Field) ([]byte, error) {
 	var err error
 	for i := range r.fields {
 		field := &r.fields[i]
-		cell := row[r.fields[i].index].Text
-		if len(cell) == 0 && r.columns.OmitEmpty {
+		cell := &row[field.index]
+		if len(cell.Text) == 0 && r.columns.OmitEmpty {
 			continue
 		}
+
 		if len(object) > 1 {
 			object = append(object, ',')
 		}
-		object = append(object, field.field...)
-		if r.isNull(row[field.index]) {
+		object = appendSmallFast(object, field.field)
+
+		switch {
+		case r.isNull(cell):
 			object = append(object, "null"...)
-		} else if field.form == Text && row[field.index].simple {
-			object = append(append(append(object, '"'), cell...), '"')
-		} else if object, err = r.appendCell(object, field, cell); err != nil {
-			return nil, err
+		case field.form == Text && cell.simple:
+			object = append(object, '"')
+			object = appendSmallFast(object, cell.Text)
+			object = append(object, '"')
+		default:
+			if object, err = r.appendCell(object, field, cell.Text); err != nil {
+				return nil, err
+			}
 		}
 	}
 	r.object = append(object, '}')
@@ -210,11 +217,11 @@ func isBoolean(cell []byte) bool {
 	return bytes.EqualFold(cell, []byte("true")) || bytes.EqualFold(cell, []byte("false"))
 }
 
-func (r *RowMapper) isNull(cell Field) bool {
+func (r *RowMapper) isNull(cell *Field) bool {
 	if cell.Text == nil {
 		return true
 	}
-	return r.columns.IsNull != nil && r.columns.IsNull(cell)
+	return r.columns.IsNull != nil && r.columns.IsNull(*cell)
 }
 
 // HasRounded reports whether a spreadsheet seems to have rounded a number so far. r may be nil.
