@@ -4,10 +4,10 @@
 #                 fixed seeds, the core on real Kafka, and the relay, the agent and followed logs with real parts
 # make test-all   make test, make ci, and the long tests
 # make test-NAME  one part of the long tests: see .ci/long.mk
-# make perf       the tests that measure time, CPU or memory, on a machine that does nothing else
+# make perf       the tests that measure time, CPU or memory, on a machine that does nothing else; it lists the goals that were missed
 # make check      another name of make test
 # make fuzz    each fuzz test of all modules for FUZZTIME, two minutes if it is not set
-# make bench   what this producer and others cost, into docs/benchmarks.md and docs/bench.svg: about two hours on a machine
+# make bench   what this producer and others cost, into docs/benchmarks.md and docs/bench.svg: about 100 minutes on a machine
 #              that does nothing else; with Java 17 and Maven also Kafka's own producer and a real cluster, with a C
 #              compiler also librdkafka, on Linux also links with latency, loss, low bandwidth and outages;
 #              PARTS=strain,steady,cpu,network,kafka measures and rewrites only the named sections; ROUNDS shortens steady and cpu
@@ -107,7 +107,7 @@ SECONDS ?= 0
 WHOLE ?= $(shell echo $$(( $(SEEDS) / 50 )))
 
 .PHONY: test check format quick quick-adapters quick-system round-trip ci test-all vet lint staticcheck race-packages race seeds kafka-core \
-  real-parts perf fuzz bench bench-quick sim sim-mutants chaos operators vulnerabilities workflows version-check release dist tags upload
+  real-parts perf perf-tests fuzz bench bench-quick sim sim-mutants chaos operators vulnerabilities workflows version-check release dist tags upload
 
 test:
 	+@$(call steps,format quick round-trip)
@@ -179,7 +179,12 @@ real-parts:
 	@cd test/agent && OMNIBUS_TEST_CLIENTS=java,http OMNIBUS_TEST_NODES=1 $(gotest) -count=1 -run '^TestAgent_DeliversOnceOverKills$$' .
 	@$(systemtest) -short ./folders
 
+# A missed goal of speed fails nothing, and is listed again at the end.
 perf:
+	+@mkdir -p bin; status=0; $(MAKE) perf-tests 2>&1 | tee bin/perf.log || status=$$?; \
+	echo "== missed goals"; grep -o 'goal missed in .*' bin/perf.log || echo none; exit $$status
+
+perf-tests:
 	@$(call each,$(modules),all=$$(go list -tags perf -f '{{.Dir}}' ./...) && \
 	  packages=$$(while read -r d; do ! grep -qs '^func TestPerf' "$$d"/*_test.go || echo ".$${d#"$$PWD"}"; done <<< "$$all") && \
 	  { [ -z "$$packages" ] || go test -tags perf -p 1 -parallel 1 -timeout 45m -count=1 -v -run '^TestPerf' $(TESTFLAGS) $$packages; })

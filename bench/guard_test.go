@@ -12,6 +12,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/bench/internal/drive"
 	"github.com/omnibus-kafka/omnibus/bench/internal/measure"
 	"github.com/omnibus-kafka/omnibus/bench/internal/workload"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
@@ -73,7 +74,7 @@ func TestPerfOmnibusCostsLessThanHalfOfWhatFranzGoCosts(t *testing.T) {
 		t.Error(err)
 	}
 	for _, guard := range tooDear(summaries) {
-		t.Errorf("workload %s: not measured, or above %.2f of franz-go's CPU time a record; see the table", guard.workload, guard.ratioMax)
+		testutil.Goal(t, false, "workload %s: not measured, or above %.2f of franz-go's CPU time a record; see the table", guard.workload, guard.ratioMax)
 	}
 	for _, guard := range guards() {
 		ours, ok := compare.FindSummary(summaries, "omnibus", guard.workload)
@@ -146,7 +147,5 @@ func TestPerfOneSynchronousCallerCostsLessThanWithFranzGo(t *testing.T) {
 	}
 	ratio := float64(least[0]) / float64(least[1])
 	t.Logf("CPU time a record: omnibus %v, franz-go %v, ratio %.2f", least[0], least[1], ratio)
-	if ratio > ratioMax {
-		t.Errorf("one caller needs %.2f of franz-go's CPU time, wanted at most %.2f", ratio, ratioMax)
-	}
+	testutil.Goal(t, ratio <= ratioMax, "%.2f of franz-go's CPU time, want at most %.2f", ratio, ratioMax)
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/bench/internal/drive"
 	"github.com/omnibus-kafka/omnibus/bench/internal/nullack"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
 // The comparison of `omnibus produce` with the library.
@@ -69,10 +70,9 @@ func TestPerfProduceFromAFileKeepsUpWithTheLibrary(t *testing.T) {
 		produce = append(produce, run(t, nil, command, args...))
 		t.Logf("round %d: library %v, produce %v a record", round, library[round], produce[round])
 	}
-	t.Logf("produce reaches %.2f of the library's records for the same CPU time", ratio(library, produce))
-	if ratio(library, produce) < commandRatioMin {
-		t.Errorf("produce from a file reaches less than %.2f of the library's records for the same CPU time", commandRatioMin)
-	}
+
+	share := ratio(library, produce)
+	testutil.Goal(t, share >= commandRatioMin, "%.2f of the library's records for the same CPU time, want at least %.2f", share, commandRatioMin)
 }
 
 // ratio compares nearly the lowest value of each, because other work on the machine adds to a run. The minimum would be

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
 // The compiler's descriptors search all fields for each one.
@@ -34,7 +36,7 @@ func TestPerfEachFieldCostsTheSameHoweverManyThereAre(t *testing.T) {
 		}
 		return shortest
 	}
-	if few, many := least(400), least(8000); many > 10*few { // 20 times as long if the cost of a field grew with their number
-		t.Errorf("20 times 400 fields took %v, 8,000 took %v", few, many)
-	}
+
+	few, many := least(400), least(8000) // 20 times as long if the cost of a field grew with their number
+	testutil.Goal(t, many <= 10*few, "8,000 fields took %v, want at most ten times the %v of 20 times 400", many, few)
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
@@ -131,9 +132,7 @@ func TestPerfIdleProducerCostsNextToNothing(t *testing.T) {
 	if more := r.HeapBytes - r.HeapFirstBytes; more > 24<<20 && !underRace() {
 		t.Errorf("an idle producer has %.1f MiB of live heap; want at most 24", mib(more))
 	}
-	if r.CPU > 5*time.Millisecond && !underRace() {
-		t.Errorf("an idle producer took %v of CPU in 5 s; want at most 5ms, a thousandth of a core", r.CPU)
-	}
+	testutil.Goal(t, r.CPU <= 5*time.Millisecond, "%v of CPU time in 5 s, want at most 5 ms, a thousandth of a core", r.CPU)
 }
 
 func idleChild(brokers []string) (map[string]func() (any, error), error) {

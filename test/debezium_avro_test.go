@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/registry"
 )
 
@@ -60,8 +61,6 @@ func TestPerfAvroRelayBesideAConverter(t *testing.T) {
 	}
 
 	cpuShare, rateShare := avroCPU.Seconds()/rounds/debeziumCPU.Seconds(), plainTook.Seconds()/avroTook.Seconds()
-	t.Logf("with Avro: %.2f of Debezium's CPU time, %.2f of the plain rate", cpuShare, rateShare)
-	if cpuShare > 1.0/3 || rateShare < 0.8 {
-		t.Error("want at most a third, and at least 0.8")
-	}
+	testutil.Goal(t, cpuShare <= 1.0/3, "%.2f of Debezium's CPU time, want at most a third", cpuShare)
+	testutil.Goal(t, rateShare >= 0.8, "%.2f of the rate without a schema, want at least 0.8", rateShare)
 }

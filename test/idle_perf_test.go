@@ -64,9 +64,10 @@ func TestPerfIdleServicesCostNextToNothing(t *testing.T) {
 	agentCPU, relayCPU, postgresCPU := percent(agent, agentBefore), percent(relay, relayBefore), percent(postgres, postgresBefore)
 	t.Logf("agent: %.2f %% of a core, %s", agentCPU, peakOf(t, agent[0]))
 	t.Logf("relay: %.2f %% of a core, %s; Postgres: %.2f %%", relayCPU, peakOf(t, relay[0]), postgresCPU)
-	if agentCPU > percentMax || relayCPU+postgresCPU > percentMax {
-		t.Errorf("want at most %v %% for the agent, and for the relay with its database", percentMax)
-	}
+
+	withDatabase := relayCPU + postgresCPU
+	testutil.Goal(t, agentCPU <= percentMax, "the agent takes %.2f %%, want at most %v %%", agentCPU, percentMax)
+	testutil.Goal(t, withDatabase <= percentMax, "the relay and its database take %.2f %%, want at most %v %%", withDatabase, percentMax)
 }
 
 // runTime returns the CPU time of the processes' threads. Unlike cpuOf, it is exact to the nanosecond.

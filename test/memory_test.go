@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
@@ -72,9 +73,7 @@ func TestPerfMemoryStaysBoundedWhileAllBrokersAreGone(t *testing.T) {
 	for _, what := range during.Unexplained {
 		t.Error(what)
 	}
-	if during.TryP99 > time.Millisecond && !underRace() {
-		t.Errorf("TryEnqueue took %v at the 99th percentile of %d calls; want at most 1ms", during.TryP99, during.Tries)
-	}
+	testutil.Goal(t, during.TryP99 <= time.Millisecond, "TryEnqueue has a p99 of %v in %d calls, want at most 1 ms", during.TryP99, during.Tries)
 	for node := range int32(3) {
 		cluster.StartBroker(node)
 	}

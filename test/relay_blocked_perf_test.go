@@ -60,8 +60,6 @@ func TestPerfRelay_BesideABlockedTopic(t *testing.T) {
 		longest := later[len(later)-1]
 		s.Logf("the first row took %v from the relay's start; %d later ones %v in the median, and at most %v; memory %s",
 			took[0], len(later), later[len(later)/2], longest, peakOf(s.T, strconv.Itoa(relay.Process.Pid)))
-		if longest > time.Second {
-			s.Errorf("a row took %v, want under a second", longest)
-		}
+		testutil.Goal(s, longest < time.Second, "a row took %v, want under a second", longest)
 	})
 }

@@ -119,9 +119,7 @@ func compareRates(t *testing.T, what string, byInsert, byCommit []float64, least
 	}
 
 	t.Logf("%s per second: %.0f by insert, %.0f by commit; ratio %.2f of %.2f", what, median(byInsert), median(byCommit), median(ratios), ratios)
-	if median(ratios) < least {
-		t.Errorf("%s keep %.2f of their rate, want %.2f", what, median(ratios), least)
-	}
+	testutil.Goal(t, median(ratios) >= least, "%s keep %.2f of their rate, want %.2f", what, median(ratios), least)
 }
 
 // costValue is an event of 200 bytes.

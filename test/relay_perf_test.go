@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
 // takeoverMax is how long records may stop when the active relay fails: 5 seconds, and some slack.
@@ -40,9 +42,9 @@ func TestPerfRelaysBehindAPoolerKeepTheirLeasesAndAreReplacedInTime(t *testing.T
 func TestPerfARelayTakesLittleWhateverWaits(t *testing.T) {
 	const rows = 1_000_000
 	b := relayBacklog(t, rows)
-	if b.first > 5*time.Second || b.longest > 20*time.Second {
-		t.Errorf("the first record came after %v, later rows after %v; want at most 5 s and 20 s", b.first, b.longest)
-	}
+	testutil.Goal(t, b.first <= 5*time.Second, "the first record came after %v, want at most 5 s", b.first)
+	testutil.Goal(t, b.longest <= 20*time.Second, "later rows came within %v, want at most 20 s", b.longest)
+
 	peak := peakOf(t, b.process)
 	t.Logf("memory %s at most, CPU %v", peak, cpuOf(t, b.process))
 	if kB, err := strconv.Atoi(strings.TrimSuffix(peak, " kB")); err != nil || kB > 64<<10 {

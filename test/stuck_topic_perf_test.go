@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/journal"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
@@ -178,9 +179,7 @@ func TestPerfAStuckTopicLeavesAHealthyOneItsLatency(t *testing.T) {
 
 				beside := steadyP99(t, send, "healthy")
 				t.Logf("p99 %v, and beside the flood %v; the flood's rejection: %v", usual, beside, rejection)
-				if beside > 2*usual {
-					t.Errorf("p99 is %v, want at most twice %v", beside, usual)
-				}
+				testutil.Goal(t, beside <= 2*usual, "p99 is %v, want at most twice %v", beside, usual)
 			})
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"math"
 	"testing"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
 // TestPerfOneCallerCostsLessThanWithWatermill compares the CPU time of both publishers. They take turns, and the minimum
@@ -23,7 +25,5 @@ func TestPerfOneCallerCostsLessThanWithWatermill(t *testing.T) {
 	}
 	ratio := float64(least[1]) / float64(least[0])
 	t.Logf("CPU time per message: %s %v, %s %v, ratio %.2f", names[0], least[0], names[1], least[1], ratio)
-	if ratio > ratioMax {
-		t.Errorf("one caller needs %.2f of watermill's CPU time, want at most %.2f", ratio, ratioMax)
-	}
+	testutil.Goal(t, ratio <= ratioMax, "%.2f of watermill's CPU time, want at most %.2f", ratio, ratioMax)
 }

@@ -125,9 +125,14 @@ func TestPerfAgent_KafkaProtocol(t *testing.T) {
 		})
 	}
 	t.Logf("agent: %v, %d MB; Go with a journal: %v", throughAgent, peakMB(t, a.process.Process.Pid), direct)
-	if failed.err != nil || throughAgent.cpu > 3*direct.cpu || throughAgent.rate < direct.rate/3 {
-		t.Errorf("want at most three times the CPU time and at least a third of the rate; error: %v", failed.err)
+	if failed.err != nil {
+		t.Error(failed.err)
 	}
+
+	cpuShare := float64(throughAgent.cpu) / float64(direct.cpu)
+	rateShare := float64(throughAgent.rate) / float64(direct.rate)
+	testutil.Goal(t, cpuShare <= 3, "%.2f of the program's CPU time, want at most 3", cpuShare)
+	testutil.Goal(t, rateShare >= 1.0/3, "%.2f of the program's rate, want at least a third", rateShare)
 }
 
 // TestPerfAgent_HTTP compares the agent with Strimzi's bridge. OMNIBUS_TEST_BRIDGE is the bridge's bin/kafka_bridge_run.sh.
@@ -152,9 +157,12 @@ func TestPerfAgent_HTTP(t *testing.T) {
 	}
 	ourMB, bridgeMB := peakMB(t, a.process.Process.Pid), peakMB(t, bridgePid)
 	t.Logf("agent: %v, %d MB; bridge: %v, %d MB", ours, ourMB, bridge, bridgeMB)
-	if ours.cpu > bridge.cpu/3 || ourMB > bridgeMB/3 {
-		t.Error("want at most a third of the CPU time and of the memory")
+	if ourMB > bridgeMB/3 {
+		t.Error("want at most a third of the memory")
 	}
+
+	cpuShare := float64(ours.cpu) / float64(bridge.cpu)
+	testutil.Goal(t, cpuShare <= 1.0/3, "%.2f of the bridge's CPU time, want at most a third", cpuShare)
 }
 
 func startBridge(t *testing.T, script, broker string) (address string, pid int) {

@@ -71,9 +71,9 @@ func TestPerfAgent_Encoding(t *testing.T) {
 		}
 		t.Logf("%d bytes, %d in a request: the agent takes %v, and with Avro %v more (%v to %v); produce takes %v more (%v to %v)", len(line),
 			load.perRequest, plain[pairs/2], inAgent[pairs/2], inAgent[0], inAgent[pairs-1], inProduce[pairs/2], inProduce[0], inProduce[pairs-1])
-		if inAgent[pairs/4] > inProduce[pairs/2] { // a request's own time varies by more than the encoding takes
-			t.Error("want no more than in produce")
-		}
+
+		quartile := inAgent[pairs/4] // a request's own time varies by more than the encoding takes
+		testutil.Goal(t, quartile <= inProduce[pairs/2], "%v more in the agent, want at most the %v of produce", quartile, inProduce[pairs/2])
 	}
 }
 

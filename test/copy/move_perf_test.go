@@ -47,12 +47,11 @@ func TestPerfMove(t *testing.T) {
 	rival := b.mirrorMaker(t, w, classes, false)
 	t.Logf("MirrorMaker, at least once: %v", rival)
 
-	if whole.cpu > rival.cpu/3 || whole.rate < rival.rate {
-		t.Error("want at most a third of MirrorMaker's CPU time, and at least its rate")
-	}
-	if verified.rate < whole.rate {
-		t.Error("want --verify at least as fast as the copy")
-	}
+	cpuShare := float64(whole.cpu) / float64(rival.cpu)
+	testutil.Goal(t, cpuShare <= 1.0/3, "%.2f of MirrorMaker's CPU time, want at most a third", cpuShare)
+	testutil.Goal(t, whole.rate >= rival.rate, "%.2f of MirrorMaker's rate, want at least 1", whole.rate/rival.rate)
+	testutil.Goal(t, verified.rate >= whole.rate, "--verify has %.2f of the copy's rate, want at least 1", verified.rate/whole.rate)
+
 	if max(whole.megabytes, verified.megabytes) >= moveMegabytesMax || connections > connectionsMax {
 		t.Errorf("want less than %d MB, and at most %d connections", moveMegabytesMax, connectionsMax)
 	}

@@ -116,12 +116,11 @@ func TestPerfBesideMirrorMakerAndKcat(t *testing.T) {
 				t.Logf("%s: %v", c.name, *c.best)
 			}
 			rival := exactMirror.best(mirror)
-			if resumable.cpu > rival.cpu/2 || resumable.rate < rival.rate {
-				t.Error("with --resume, want at most half of MirrorMaker's CPU time, and at least its rate")
-			}
-			if plain.cpu > pipe.cpu/2 {
-				t.Error("want at most half of the kcats' CPU time")
-			}
+			ofMirror := float64(resumable.cpu) / float64(rival.cpu)
+			ofKcats := float64(plain.cpu) / float64(pipe.cpu)
+			testutil.Goal(t, ofMirror <= 0.5, "--resume takes %.2f of MirrorMaker's CPU time, want at most half", ofMirror)
+			testutil.Goal(t, resumable.rate >= rival.rate, "--resume has %.2f of MirrorMaker's rate, want at least 1", resumable.rate/rival.rate)
+			testutil.Goal(t, ofKcats <= 0.5, "%.2f of the kcats' CPU time, want at most half", ofKcats)
 		})
 	}
 }

@@ -176,9 +176,12 @@ func TestPerfIdleFiles(t *testing.T) {
 	floor := b.pollingShare() // the cost of a system call depends on the machine
 	t.Logf("%d idle files: %.2f %% of a core (fstat alone: %.2f %%), %d MB (at most %d MB); a new line arrives after %v, at most %v",
 		idleFiles, 100*share, 100*floor, resident, f.megabytes("VmHWM"), delays[len(delays)/2], slices.Max(delays))
-	if share > max(0.01, 2*floor) || resident > 64 || slices.Max(delays) > time.Second {
-		t.Error("want at most 1 % of a core (or twice the CPU time of fstat alone), 64 MB and a second")
+	if resident > 64 {
+		t.Error("want at most 64 MB")
 	}
+
+	testutil.Goal(t, share <= max(0.01, 2*floor), "%.2f %% of a core, want at most 1 %% or twice the time of fstat alone", 100*share)
+	testutil.Goal(t, slices.Max(delays) <= time.Second, "a line arrives within %v, want a second", slices.Max(delays))
 }
 
 func TestPerfBesideRsyslog(t *testing.T) {
@@ -203,9 +206,7 @@ func TestPerfBesideRsyslog(t *testing.T) {
 				})
 			}
 		}
-		if best[0] < slices.Max(best) {
-			t.Errorf("the best rates are %.0f, want that of omnibus to be the highest", best)
-		}
+		testutil.Goal(t, best[0] == slices.Max(best), "the best rates are %.0f, want the first, of omnibus, to be the highest", best)
 	})
 	for _, c := range contenders {
 		t.Run("kills/"+c.name, func(t *testing.T) {

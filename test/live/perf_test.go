@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
+
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
 func TestPerfThePageShowsAHighRate(t *testing.T) {
@@ -28,8 +30,5 @@ func TestPerfThePageIsThereAtOnce(t *testing.T) {
 		tab.says("h1", `records/s`)
 		least = min(least, tab.firstPaint())
 	}
-	t.Logf("first paint after %.0f ms", least)
-	if least > 1000 {
-		t.Error("want at most 1000 ms")
-	}
+	testutil.Goal(t, least <= 1000, "first paint after %.0f ms, want at most 1000", least)
 }

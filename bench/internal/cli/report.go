@@ -30,14 +30,14 @@ type reportSection struct {
 	span, within  time.Duration
 }
 
-// full takes about two hours, quick about 3, on an idle machine with two cores. Where CPU time counts, all clients run all
+// full takes about 100 minutes, quick about 3, on an idle machine with two cores. Where CPU time counts, all clients run all
 // rounds: a single cold round could choose the wrong rival.
 func full() reportPlan {
 	return reportPlan{
-		strain:   reportSection{rounds: 1, pairs: 4, span: 2 * time.Second},
-		steady:   reportSection{rounds: 7, span: time.Second},            // a minute a round
-		cpu:      reportSection{rounds: 3, span: 300 * time.Millisecond}, // 3 to 4 minutes a round
-		network:  reportSection{rounds: 1, pairs: 4},                     // 14 minutes
+		strain:   reportSection{rounds: 1, pairs: 1, span: 2 * time.Second}, // 35 minutes
+		steady:   reportSection{rounds: 7, span: time.Second},               // a minute a round
+		cpu:      reportSection{rounds: 3, span: 300 * time.Millisecond},    // 3 to 4 minutes a round
+		network:  reportSection{rounds: 1, pairs: 4},                        // 14 minutes
 		warmUp:   reportSection{rounds: 2, span: time.Second},
 		kafka:    reportSection{rounds: 2, pairs: 10, span: time.Second, within: 11 * time.Minute},
 		farKafka: reportSection{rounds: 1, pairs: 2}, // 18 minutes

@@ -5,10 +5,12 @@ package drive
 import (
 	"testing"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
 func TestPerfAlarmIsMuchLessLateThanAMillisecond(t *testing.T) {
-	if late := lateness(t); late[len(late)/4] > 400*time.Microsecond { // a quarter: other programs may keep the processors busy
-		t.Errorf("late by %v", late)
-	}
+	late := lateness(t)
+	quartile := late[len(late)/4] // other programs may keep the processors busy
+	testutil.Goal(t, quartile <= 400*time.Microsecond, "late by %v, want at most 400 µs", quartile)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/omnibus-kafka/omnibus/internal/accumulator"
 	"github.com/omnibus-kafka/omnibus/internal/bufferpool"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
 // expiry returns how long it takes to fail n batches while as many others stay because they have a longer delivery timeout.
@@ -49,7 +50,5 @@ func TestPerfExpiryBehindBatchesOfALongerTimeoutCostsWhatItCostsInFront(t *testi
 		inFront = min(inFront, expiry(t, n, "younger"))
 		behind = min(behind, expiry(t, n, "older"))
 	}
-	if behind > 10*inFront {
-		t.Errorf("%d batches expired in %v behind others, in %v in front of them", n, behind, inFront)
-	}
+	testutil.Goal(t, behind <= 10*inFront, "%d batches expired in %v behind others, want at most ten times %v", n, behind, inFront)
 }

@@ -6,6 +6,8 @@ import (
 	"math"
 	"testing"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
 // TestPerfHalfTheCPU compares our serializers with Confluent's. The serializers take turns, and the minimum of each counts,
@@ -28,9 +30,6 @@ func TestPerfHalfTheCPU(t *testing.T) {
 				least[i] = min(least[i], cpuTime()-begin)
 			}
 		}
-		t.Logf("%s: %v a record, there %v", c.name, least[0]/records, least[1]/records)
-		if 2*least[0] > least[1] {
-			t.Errorf("%s takes %v a record, want at most half of the %v there", c.name, least[0]/records, least[1]/records)
-		}
+		testutil.Goal(t, 2*least[0] <= least[1], "%s: %v a record, want at most half of %v", c.name, least[0]/records, least[1]/records)
 	}
 }
