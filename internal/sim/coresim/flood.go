@@ -56,8 +56,12 @@ func (s *schedule) flood(first, count int, d simgen.Rand) {
 	}
 
 	for i := range count {
+		flooded := (first + i) % topics
+		if s.client.topics[flooded].rejectsFloodOneWay() {
+			continue
+		}
 		for s.client.appendErr = nil; s.client.appendErr == nil; {
-			s.produce(&record{topic: (first + i) % topics, partition: d.Int32N(60), payload: floodPayload})
+			s.produce(&record{topic: flooded, partition: d.Int32N(60), payload: floodPayload})
 		}
 	}
 
@@ -67,6 +71,9 @@ func (s *schedule) flood(first, count int, d simgen.Rand) {
 		s.ReportViolation("the records of %d topics from topic %d on have taken the room of topic %d: %v", count, first, other, err)
 	}
 }
+
+// rejectsFloodOneWay reports whether each request of a flood would cost a connection and a pause. That would outlast the schedule.
+func (t *topic) rejectsFloodOneWay() bool { return t.Acks == 0 && t.BytesMax < floodPayload }
 
 func (t *topic) hasPendingRecords() bool {
 	for _, outcome := range t.outcomes {

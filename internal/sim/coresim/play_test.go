@@ -49,6 +49,8 @@ func TestSeedsThatOnceFailed(t *testing.T) {
 		"a leader returns with a batch that its successor has rejected": 80077996,
 		"a query fails while a rejected batch waits for it":             81069662,
 		"two acknowledgements of a new leader overtake older batches":   82008738,
+		"hundreds of requests with acks=0 wait for a broker to read":    42824,
+		"a topic with acks=0 would reject each record of a flood":       18188,
 	} {
 		setup, plan := simgen.GeneratePlan(seed)
 		if result := NewSimulator().Run(setup, plan, nil); len(result.Violations) > 0 {
