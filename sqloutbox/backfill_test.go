@@ -137,7 +137,7 @@ func (d backfillDatabase) testJSON() {
 	if err := json.Unmarshal([]byte(value), &got); err != nil {
 		d.Fatalf("%s: %v", value, err)
 	}
-	if want := `{9007199254740993 Zoë "Z" ` + d.pick(`\x6162`, "YWI=") + ` 1.5 [1] <nil>}`; fmt.Sprint(got) != want || key != got.Name {
+	if want := `{9007199254740993 Zoë "Z" \x6162 1.5 [1] <nil>}`; fmt.Sprint(got) != want || key != got.Name {
 		d.Errorf("the event is %s: %s, want %s", key, value, want)
 	}
 }

@@ -59,8 +59,8 @@ var (
 // mysqlJSONValue returns the expression for a column in a JSON object. MariaDB would put bytes and leading zeros there as they are.
 func mysqlJSONValue(c sourceColumn) string {
 	switch {
-	case slices.Contains(mysqlByteTypes, c.dataType):
-		return `convert(replace(to_base64(` + c.quoted + `), char(10), '') using utf8mb4)`
+	case slices.Contains(mysqlByteTypes, c.dataType): // as Postgres writes them; an Avro schema would take base64 for the bytes themselves
+		return `convert(concat(char(92), 'x', lower(hex(` + c.quoted + `))) using utf8mb4)`
 	case slices.Contains(mysqlGeometryTypes, c.dataType):
 		return `convert(st_astext(` + c.quoted + `) using utf8mb4)`
 	case c.dataType == "bit", c.dataType == "year", c.zerofill:

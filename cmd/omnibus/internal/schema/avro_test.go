@@ -106,6 +106,7 @@ func TestProduce_RejectsTextThatATypeReadsInTwoWays(t *testing.T) {
 		{"--format csv", "hash\n\\xdeadbeef\n", "could be hexadecimal", "--avro-json", `"hash":"\\xdeadbeef"`},
 		{"", `{"hash":"id\\x00\\xFFz"}`, "could be hexadecimal", "--avro-json", `"hash":"id\\x00\\xFFz"`},
 		{"", `{"hash":"\u0001\\xFF"}`, "", "", `\\xFF"`},
+		{"", `{"hash":"\\x"}`, "could be hexadecimal", "--avro-json", `"hash":"\\x"`},
 		{"", `{"hash":"0xCAFE"}`, "could be hexadecimal", "--avro-json", `"hash":"0xCAFE"`},
 		{"--format csv", "clock\n93000\n", "without colons", "--avro-json", `"clock":"00:01:33"`},
 		{"--format csv", "clock\n093000\n", "without colons", "", ""},

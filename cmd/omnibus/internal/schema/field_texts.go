@@ -187,8 +187,9 @@ func (f *fieldTexts) textOf(field string, value jsontext.Value) (text string, ok
 
 var (
 	// hexDump matches bytes as MySQL and SQL Server print them, and printable text with \xNN, as Postgres, DuckDB and Python do.
+	// An empty value of Postgres is \x.
 	hexDump = sync.OnceValue(func() *regexp.Regexp {
-		return regexp.MustCompile(`^(0x([0-9a-fA-F]{2})+|[ -~]*\\x[0-9a-fA-F]{2}[ -~]*)$`)
+		return regexp.MustCompile(`^(\\x|0x([0-9a-fA-F]{2})+|[ -~]*\\x[0-9a-fA-F]{2}[ -~]*)$`)
 	})
 	// clockDigits matches a time such as 143000 or 930. Midnight is 0 in both readings.
 	clockDigits = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^0*[1-9]\d{0,5}$`) })
