@@ -96,20 +96,32 @@ func (j *journalProducer) CountRejection(topic string, partition int32, failure 
 
 // Report implements forwarder.Owner.
 func (j *journalProducer) Report(r forwarder.Report) {
-	p := j.producer
-	ack, err := newAck(r.Topic, r.Partition, r.Labels, recordbatch.Outcome{Offset: -1, LogAppendTime: -1}, r.Timestamp), error(nil)
-	if r.Failure != nil {
-		failure := newRecordError(r.Topic, r.Partition, r.Labels, r.Failure)
-		if ack, err = failure.toAck(), failure; r.Rejected != nil {
-			failure.source = &failedRecordView{unbatched: recordFromJournal(r.Rejected), labels: r.Labels}
-			defer failure.source.close()
-			if f := p.settings.OnFailure; f != nil {
-				defer p.callWithRecover("Config.OnFailure", func() { f(failure) }) // deferred, in case the callback does not return
-			}
+	if r.Failure == nil {
+		unknown := recordbatch.Outcome{Offset: -1, LogAppendTime: -1}
+		j.callBack(r, newAck(r.Topic, r.Partition, r.Labels, unknown, r.Timestamp), nil)
+		return
+	}
+
+	failure := newRecordError(r.Topic, r.Partition, r.Labels, r.Failure)
+	ack := failure.toAck()
+
+	if r.Rejected != nil {
+		failure.source = &failedRecordView{unbatched: recordFromJournal(r.Rejected), labels: r.Labels}
+		defer failure.source.close()
+
+		if onFailure := j.producer.settings.OnFailure; onFailure != nil {
+			// Deferred, in case the callback does not return.
+			defer j.producer.callWithRecover("Config.OnFailure", func() { onFailure(failure) })
 		}
 	}
+
+	j.callBack(r, ack, failure)
+}
+
+// callBack calls the record's callback, if it has one.
+func (j *journalProducer) callBack(r forwarder.Report, ack Ack, err error) {
 	if callback, ok := r.Callback.(func(Ack, error)); ok {
-		p.callWithRecover("callback", func() { callback(ack, err) })
+		j.producer.callWithRecover("callback", func() { callback(ack, err) })
 	}
 }
 
