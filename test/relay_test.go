@@ -282,7 +282,7 @@ func TestARelayThatFreezesIsReplacedAndDoesNoHarmWhenItWakes(t *testing.T) {
 }
 
 // freezeRelays freezes the active relays, one after another, and checks the topics. It returns the longest time until
-// records arrived again, and whether the last relay that woke became active again. Both depend on the machine's load.
+// records arrived again, and whether a relay that woke became active again. Both depend on the machine's load.
 func freezeRelays(t *testing.T, times int) (longest time.Duration, tookBack bool) {
 	program := buildCommand(t)
 	s := startServe(t, program, "--listen", "127.0.0.1:0", "--data", t.TempDir(), "--no-sync")
@@ -324,10 +324,12 @@ func freezeRelays(t *testing.T, times int) (longest time.Duration, tookBack bool
 		}
 		longest = max(longest, time.Since(began))
 		sendSignal(t, "CONT", working)
-		working = successor
+
+		time.Sleep(3 * time.Second) // the relay that woke is a standby by then, unless it has become active again
+		working = r.awaitOther(t, "")
+		tookBack = tookBack || working != successor
 	}
-	time.Sleep(3 * time.Second) // for a frozen relay that tries to become active again
-	tookBack = r.awaitOther(t, "") != working
+
 	for _, cmd := range relays {
 		cmd.Process.Kill()
 	}
