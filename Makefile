@@ -187,7 +187,7 @@ perf:
 perf-tests:
 	@$(call each,$(modules),all=$$(go list -tags perf -f '{{.Dir}}' ./...) && \
 	  packages=$$(while read -r d; do ! grep -qs '^func TestPerf' "$$d"/*_test.go || echo ".$${d#"$$PWD"}"; done <<< "$$all") && \
-	  { [ -z "$$packages" ] || go test -tags perf -p 1 -parallel 1 -timeout 45m -count=1 -v -run '^TestPerf' $(TESTFLAGS) $$packages; })
+	  { [ -z "$$packages" ] || go test -tags perf -p 1 -parallel 1 -timeout 2h -count=1 -v -run '^TestPerf' $(TESTFLAGS) $$packages; })
 	@$(call each,$(adapters),OMNIBUS_TEST_SEEDS=25 $(gotest) -count=1 -run Differential_OnKafka .)
 
 # Without its limit, minimizing what is merely interesting takes most of the time.

@@ -106,12 +106,16 @@ func (s *shop) compareOrders(program string, layout shopLayout, broker string) {
 	if s.mysql != nil {
 		least = 0.7
 	}
-	compareRates(s.T, "transactions", byInsert.commits, byCommit.commits, least)
-	compareRates(s.T, "transactions of one key", byInsert.hotCommits, byCommit.hotCommits, 0)
-	compareRates(s.T, "relayed rows", byInsert.rows, byCommit.rows, 0.9)
+	commits := compareRates(s.T, "transactions", byInsert.commits, byCommit.commits)
+	compareRates(s.T, "transactions of one key", byInsert.hotCommits, byCommit.hotCommits)
+	rows := compareRates(s.T, "relayed rows", byInsert.rows, byCommit.rows)
+
+	testutil.Goal(s.T, commits >= least, "transactions keep %.2f of their rate, want %.2f", commits, least)
+	testutil.Goal(s.T, rows >= 0.9, "relayed rows keep %.2f of their rate, want 0.9", rows)
 }
 
-func compareRates(t *testing.T, what string, byInsert, byCommit []float64, least float64) {
+// compareRates logs the rates, and returns the median of the rounds' ratios.
+func compareRates(t *testing.T, what string, byInsert, byCommit []float64) float64 {
 	median := func(values []float64) float64 { return slices.Sorted(slices.Values(values))[len(values)/2] }
 	var ratios []float64
 	for i := range byInsert {
@@ -119,7 +123,7 @@ func compareRates(t *testing.T, what string, byInsert, byCommit []float64, least
 	}
 
 	t.Logf("%s per second: %.0f by insert, %.0f by commit; ratio %.2f of %.2f", what, median(byInsert), median(byCommit), median(ratios), ratios)
-	testutil.Goal(t, median(ratios) >= least, "%s keep %.2f of their rate, want %.2f", what, median(ratios), least)
+	return median(ratios)
 }
 
 // costValue is an event of 200 bytes.
