@@ -44,7 +44,7 @@ func (f *follower) cpuTime() (total time.Duration) {
 	return total
 }
 
-// megabytes returns VmRSS or VmHWM.
+// megabytes returns a field of the process's status, such as VmRSS.
 func (f *follower) megabytes(field string) int {
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", f.process.Process.Pid))
 	must(f.t, err)
@@ -163,7 +163,10 @@ func TestPerfIdleFiles(t *testing.T) {
 	time.Sleep(25 * time.Second) // until the files count as idle
 	cpu, began := f.cpuTime(), time.Now()
 	time.Sleep(30 * time.Second)
-	share, resident := float64(f.cpuTime()-cpu)/float64(time.Since(began)), f.megabytes("VmRSS")
+	share := float64(f.cpuTime()-cpu) / float64(time.Since(began))
+	resident := f.megabytes("VmRSS")
+	allocated := f.megabytes("RssAnon") // the rest is the program's file, of which Linux maps more if it was just written
+
 	var delays []time.Duration
 	for range 15 {
 		time.Sleep(rand.N(time.Second))
@@ -176,8 +179,8 @@ func TestPerfIdleFiles(t *testing.T) {
 	floor := b.pollingShare() // the cost of a system call depends on the machine
 	t.Logf("%d idle files: %.2f %% of a core (fstat alone: %.2f %%), %d MB (at most %d MB); a new line arrives after %v, at most %v",
 		idleFiles, 100*share, 100*floor, resident, f.megabytes("VmHWM"), delays[len(delays)/2], slices.Max(delays))
-	if resident > 64 {
-		t.Error("want at most 64 MB")
+	if allocated > 40 {
+		t.Errorf("%d MB are allocated, want at most 40", allocated)
 	}
 
 	testutil.Goal(t, share <= max(0.01, 2*floor), "%.2f %% of a core, want at most 1 %% or twice the time of fstat alone", 100*share)
