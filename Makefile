@@ -107,7 +107,8 @@ SECONDS ?= 0
 WHOLE ?= $(shell echo $$(( $(SEEDS) / 50 )))
 
 .PHONY: test check format quick quick-adapters quick-system round-trip ci test-all vet lint staticcheck race-packages race seeds kafka-core \
-  real-parts perf perf-tests fuzz bench bench-quick sim sim-mutants chaos operators vulnerabilities workflows version-check release dist tags upload
+  real-parts perf perf-tests perf-adapters fuzz bench bench-quick sim sim-mutants chaos operators vulnerabilities workflows version-check \
+  release dist tags upload
 
 test:
 	+@$(call steps,format quick round-trip)
@@ -181,13 +182,15 @@ real-parts:
 
 # A missed goal of speed fails nothing, and is listed again at the end.
 perf:
-	+@mkdir -p bin; status=0; $(MAKE) perf-tests 2>&1 | tee bin/perf.log || status=$$?; \
+	+@mkdir -p bin; status=0; $(call steps,perf-tests perf-adapters) 2>&1 | tee bin/perf.log || status=$$?; \
 	echo "== missed goals"; grep -o 'goal missed in .*' bin/perf.log || echo none; exit $$status
 
 perf-tests:
 	@$(call each,$(modules),all=$$(go list -tags perf -f '{{.Dir}}' ./...) && \
 	  packages=$$(while read -r d; do ! grep -qs '^func TestPerf' "$$d"/*_test.go || echo ".$${d#"$$PWD"}"; done <<< "$$all") && \
 	  { [ -z "$$packages" ] || go test -tags perf -p 1 -parallel 1 -timeout 2h -count=1 -v -run '^TestPerf' $(TESTFLAGS) $$packages; })
+
+perf-adapters:
 	@$(call each,$(adapters),OMNIBUS_TEST_SEEDS=25 $(gotest) -count=1 -run Differential_OnKafka .)
 
 # Without its limit, minimizing what is merely interesting takes most of the time.
