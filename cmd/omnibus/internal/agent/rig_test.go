@@ -6,6 +6,7 @@ import (
 	"context"
 	"io"
 	"net/http"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -55,7 +56,17 @@ func newRig(t *testing.T, args ...string) *rig {
 	r.cluster.CreateTopic("compacted", 1, map[string]string{"cleanup.policy": "compact"})
 	r.cluster.CreateTopic("small", 1, map[string]string{"max.message.bytes": "1000"})
 	r.start(args...)
+	r.awaitTopics()
 	return r
+}
+
+// awaitTopics waits until the agent has reached the cluster. On a busy machine, that takes longer than a first request would wait.
+func (r *rig) awaitTopics() {
+	r.Helper()
+	testutil.Eventually(r, "the agent has stored the topics", func() bool {
+		stored, _ := os.ReadFile(filepath.Join(r.dir, "omnibus-agent-topics.json"))
+		return strings.Contains(string(stored), `"orders"`)
+	})
 }
 
 // start starts the agent.
