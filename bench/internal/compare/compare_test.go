@@ -88,7 +88,9 @@ func TestPairsAreOfTheSameRound(t *testing.T) {
 func TestFailedRunIsNamed(t *testing.T) {
 	plan := Plan{Candidates: []Candidate{{Name: "ours", Program: "./there-is-no-such-program"}}, Workloads: workload.All()[:2], Rounds: 3}
 	_, err := plan.Run(t.Context())
-	if err == nil || strings.Count(err.Error(), "ours, workload A") != 1 || !strings.Contains(err.Error(), "ours, workload B") {
-		t.Errorf("got %v, wanted one failure for each workload", err)
+	for _, w := range plan.Workloads {
+		if err == nil || strings.Count(err.Error(), "ours, workload "+w.ID+":") != 1 {
+			t.Errorf("got %v, want one failure for workload %s", err, w.ID)
+		}
 	}
 }
