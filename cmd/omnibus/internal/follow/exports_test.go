@@ -3,6 +3,8 @@ package follow
 import (
 	"fmt"
 	"os"
+	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -155,6 +157,10 @@ func TestRun_ContinuesALogInTheOutputOfSvlogdsProcessor(t *testing.T) {
 	s.write("current", "tea\n")
 	s.age("current", time.Hour)
 	s.expect("tea")
+
+	if runtime.GOOS == "windows" { // unlike NTFS, wine would give the next file the index of the deleted one
+		s.must(os.Link(s.path("current"), filepath.Join(t.TempDir(), "kept")))
+	}
 
 	s.write("current", "gin\n")
 	s.compress("current", "@400000006b42d9db33c22134.s")
