@@ -232,9 +232,11 @@ operators:
 	  go test -timeout 0 -count=1 -parallel $(jobs) -v $(TESTFLAGS) ./operators
 
 # govulncheck exits with 3 if a vulnerability is reachable. Only a database that cannot be had lets a release go on without a result.
+# It asks the first go on the PATH for the language's version, in a way that ignores GOTOOLCHAIN.
 vulnerabilities:
 	@GOBIN="$(CURDIR)/bin" $(patched) go install golang.org/x/vuln/cmd/govulncheck@v1.11.0
-	@report=$$($(patched) bin/govulncheck $(if $(VULNDB),-db $(VULNDB)) ./... 2>&1) && status=0 || status=$$?; echo "$$report"; \
+	@report=$$(PATH="$$($(patched) go env GOROOT)/bin:$$PATH" && \
+	  $(patched) bin/govulncheck $(if $(VULNDB),-db $(VULNDB)) ./... 2>&1) && status=0 || status=$$?; echo "$$report"; \
 	if [ $$status = 1 ] && grep -qE 'fetching vulnerabilities|creating client' <<< "$$report"; then \
 	  echo "== vulnerabilities were NOT checked: the database could not be had"; \
 	else exit $$status; fi
